@@ -8,6 +8,7 @@
 # A patch may change behaviour only if crate::sabotage("NAME") is true, which the variable SABOTAGE=NAME causes.
 # A patch with a line "Test: NAME" is too rarely reached in a whole cluster. That test of crates/partition/tests/raft_integration
 # must fail. With a line "Cluster test: FILE::NAME", that test of tests/cluster must fail.
+# A line "Simulation: OPTIONS" names the simulator's options. The simulator must then find the fault, even if a test does too.
 # A fault counts as found only if the run that failed passes without it (the control run).
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -46,14 +47,16 @@ update_copy() {
     "${git[@]}" --work-tree "$copy" read-tree --reset -u "$tree"
 }
 
-# Sets `kind` and `test` to the means that must find the fault.
+# Sets `kinds`, `test` and `simulation` to the means that must find the fault.
 read_patch() { # NAME
+    kinds=()
     if test=$(grep -oP -m1 '^Test: \K.*' "$patches/$1.patch"); then
-        kind=rust
+        kinds=(rust)
     elif test=$(grep -oP -m1 '^Cluster test: \K.*' "$patches/$1.patch"); then
-        kind=cluster
-    else
-        kind=simulator
+        kinds=(cluster)
+    fi
+    if simulation=$(grep -oP -m1 '^Simulation: \K.*' "$patches/$1.patch") || [[ ${#kinds[@]} -eq 0 ]]; then
+        kinds+=(simulator)
     fi
 }
 
@@ -126,7 +129,7 @@ simulator_options() { # NAME
 
 find_by_simulator() { # NAME
     local simulator=$CARGO_TARGET_DIR/release/chronik-simulator seed options arguments control
-    read -ra options < <(simulator_options "$1")
+    read -ra options <<<"${simulation:-$(simulator_options "$1")}"
     for seed in $(seq "$most_runs"); do
         arguments=(--seed "$seed" "${options[@]}")
         if SABOTAGE=$1 "$simulator" "${arguments[@]}" >"$output" 2>&1; then continue; fi
@@ -147,10 +150,13 @@ find_by_simulator() { # NAME
 
 # Prints its report at once, since several faults are tried in parallel.
 find_fault() { # NAME
-    local output=$work/$1.output method=find_by_test report
+    local output=$work/$1.output method report='' is_found=true
     read_patch "$1"
-    [[ $kind != simulator ]] || method=find_by_simulator
-    if report=$("$method" "$1"); then touch "$work/$1.found"; fi
+    for kind in "${kinds[@]}"; do
+        [[ $kind == simulator ]] && method=find_by_simulator || method=find_by_test
+        report+=${report:+$'\n'}$("$method" "$1") || is_found=false
+    done
+    if $is_found; then touch "$work/$1.found"; fi
     flock "$work" printf '%s: %s\n%s\n' "$1" "$(head -n 1 "$patches/$1.patch")" "$report"
 }
 
@@ -173,8 +179,10 @@ unset SABOTAGE
 update_copy
 for name in "${names[@]}"; do
     read_patch "$name"
-    [[ -e $work/$kind.built ]] || build
-    touch "$work/$kind.built"
+    for kind in "${kinds[@]}"; do
+        [[ -e $work/$kind.built ]] || build
+        touch "$work/$kind.built"
+    done
 done
 
 # Unlike background jobs, those of xargs end on Ctrl-C.

@@ -58,6 +58,11 @@ pub struct Node {
 }
 
 impl Node {
+    /// The metadata that this node has applied.
+    pub fn image(&self) -> Arc<chronik_metadata::MetadataImage> {
+        self.context.metadata.image()
+    }
+
     /// Creates the services and gives each of them the ones that it needs. No service does anything before it is called.
     pub(crate) fn new(
         context: Context,

@@ -74,6 +74,12 @@ impl Dns {
         moved.extend([(one, second), (other, first)]);
     }
 
+    /// Gives the machines the host names that they have in another network.
+    pub fn copy_names(&self, from: &Self) {
+        let (state, from) = (&mut *self.0.lock(), from.0.lock());
+        (state.moved, state.moves) = (from.moved.clone(), from.moves);
+    }
+
     /// Makes all lookups on these machines fail.
     pub fn fail_on(&self, machines: &[MachineId]) {
         self.0.lock().failing.extend(machines);

@@ -19,6 +19,7 @@
 //! - [`sweep`]: each kind of [`damage`] to each kind of file.
 //! - [`admin`]: each operation of the admin API during changes of leader, and with a node down.
 //! - [`memory`]: a run that checks the growth of the nodes' heap over days of churn.
+//! - [`commands`]: the rule that every command's success is complete. [`mount_points`]: a start without a volume.
 //! - [`errors`]: the errors that a node may log.
 //! - [`system`]: the clock and the random numbers of everything else in this process.
 
@@ -32,6 +33,7 @@ mod clients;
 mod clocks;
 mod cluster;
 mod combined;
+mod commands;
 mod damage;
 mod dns;
 mod drive;
@@ -44,6 +46,7 @@ mod link;
 mod liveness;
 mod machine;
 mod memory;
+mod mount_points;
 mod nemesis;
 mod network;
 mod parts;
@@ -143,6 +146,7 @@ fn simulate(args: &Args) -> ExitCode {
         parts = Some(scenario.parts.clone());
         combined::run(scenario, &trace)
     };
+    findings.extend(commands::false_successes());
     findings.extend(errors::unexpected());
     findings.extend(HAS_PANICKED.load(Ordering::Relaxed).then(|| "A task has panicked.".to_owned()));
     let (is_good, activity) = (findings.is_empty(), activity::take());

@@ -49,6 +49,14 @@ pub enum Part {
     Link,
     /// The link's copies are tiered, restored, and replaced by their restores
     CopyRestores,
+    /// The cluster is rolled back to snapshots of different times, between which it compacts and purges
+    Rollbacks,
+    /// An unmarked clone starts, and deletes and purges its topics
+    Clones,
+    /// A standby is promoted in the middle of the cluster's work, or beside it
+    Takeovers,
+    /// A node with the only replica of a topic starts on an empty mount point
+    EmptyMounts,
 
     /// These topics change between deletion, compaction and tiering
     Policies,
@@ -143,9 +151,11 @@ pub enum Part {
 }
 
 /// Each part on the left cannot be combined with those on the right.
-const CONFLICTS: [(Part, &[Part], &str); 9] = [
+const CONFLICTS: [(Part, &[Part], &str); 11] = [
     (DifferentSettings, &[Upgrade], "before the newest feature level, each node follows its own settings"),
     (Standby, &[Link], "a run has one second cluster"),
+    (Standby, &[Rollbacks, Clones, Takeovers], "these need the first cluster after its workloads have ended"),
+    (Link, &[Rollbacks, Clones, Takeovers], "these need the first cluster after its workloads have ended"),
     (Jobs, &[Shares], "both use the same group, with different rules"),
     (Jobs, &[Policies, Deletions], "the audit counts the backlog from the jobs that were written"),
     (Jobs, &[Restores, Standby, CopyRestores], "the audit does not follow topics back in time"),
@@ -183,6 +193,7 @@ impl Part {
             Shares | Jobs | ReplicaReads | Link | Policies => &[Topics],
             Restores | Standby => &[Topics, Archive],
             CopyRestores => &[Link, Archive],
+            Rollbacks | Clones | Takeovers => &[Pipeline],
             LinkCuts => &[Link],
             IdleDays => &[Expiry, WrongClocks],
             SlowMoves => &[Moves],
@@ -194,8 +205,8 @@ impl Part {
     fn probability(self) -> f64 {
         match self {
             IdleDays => 0.03,
-            Expiry | CopyRestores | LinkCuts => 0.08,
-            ConsumerGroups | Streams | Pipeline | Jobs | Standby | Link => 0.14,
+            Expiry | CopyRestores | LinkCuts | Rollbacks | Clones | Takeovers => 0.08,
+            ConsumerGroups | Streams | Pipeline | Jobs | Standby | Link | EmptyMounts => 0.14,
             ClassicGroups | Shares | Restores | ReplicaReads | StoreFaults | WrongClocks
             | FiniteResources => 0.2,
             Records | Table | Transactions | Topics | Archive | Policies | DateJumps | Upgrade => 0.3,

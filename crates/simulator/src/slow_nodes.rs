@@ -8,7 +8,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chronik_admin::SettingsStore;
 use chronik_admin_types::v1::AlterSettingsRequest;
 use chronik_broker::Node;
 use rand::rngs::StdRng;
@@ -19,6 +18,7 @@ use crate::clients::probes::operator::{self, Leaders};
 use crate::clients::probes::{PARTITIONS, Topic};
 use crate::clients::{Clients, patient};
 use crate::cluster::{Cluster, STEP};
+use crate::commands::Commands;
 use crate::network::MachineId;
 use crate::run::Plan;
 use crate::trace::Trace;

@@ -12,21 +12,28 @@ use tokio::runtime::Builder;
 
 use crate::cluster::Cluster;
 use crate::damage::add_leftovers;
+use crate::dns::Dns;
 use crate::network::MachineId;
+use crate::settings::Settings;
 
 /// One snapshot of each member's disk.
 pub struct Snapshots {
     /// The times of the snapshots that are not taken yet.
     pending: BTreeMap<MachineId, Duration>,
     machines: Vec<(NodeConfig, MemoryDisk)>,
+    /// The host names and the settings of the cluster.
+    dns: Dns,
+    settings: Settings,
 }
 
 impl Snapshots {
     /// Schedules each snapshot at a random time within `spread`. With zero, they are simultaneous.
     pub fn schedule(cluster: &mut Cluster, spread: Duration) -> Self {
+        let (dns, settings) = (Dns::default(), cluster.settings.clone());
+        dns.copy_names(&cluster.network.dns());
         let members = cluster.members().into_iter();
         let schedule = |id| (id, cluster.now + spread * cluster.draw(1000) as u32 / 1000);
-        Self { pending: members.map(schedule).collect(), machines: Vec::new() }
+        Self { pending: members.map(schedule).collect(), machines: Vec::new(), dns, settings }
     }
 
     /// Takes the snapshots that are due, and returns whether all are taken.
@@ -43,6 +50,10 @@ impl Snapshots {
         self.pending.remove(&id);
         let (disk, odds) = (cluster.machines[&id].disk(), cluster.draw(3));
         let disk = disk.crash(|| cluster.draw(2) < odds);
+        // A fault of a volume is no part of its snapshot.
+        if let Some((dir, _)) = cluster.machines[&id].faulty_volume() {
+            disk.set_volume(dir.as_ref(), None);
+        }
         self.machines.push((cluster.machines[&id].config().clone(), disk));
         cluster.trace.line(cluster.now, format_args!("a snapshot of node {id} is taken"));
     }
@@ -64,6 +75,8 @@ impl Snapshots {
 
     /// Gives an [empty](Cluster::empty) cluster a machine for each snapshot. The machines are off.
     pub fn restore(&self, cluster: &mut Cluster) {
+        cluster.network.dns().copy_names(&self.dns);
+        cluster.settings = self.settings.clone();
         for (config, disk) in &self.machines {
             cluster.install(config.clone()).insert_disk(disk.kill());
         }

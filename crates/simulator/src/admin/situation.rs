@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::AdminBackend;
 use chronik_broker::Node;
 use chronik_metadata::{CLUSTER_HISTORY, CONSUMER_OFFSETS, TRANSACTION_STATE};
 use rand::rngs::StdRng;
@@ -17,6 +16,7 @@ use tokio::task::JoinHandle;
 use super::world::World;
 use crate::clients::admin::{Request, Response, Route};
 use crate::cluster::STEP;
+use crate::commands::Queries;
 use crate::network::MachineId;
 
 /// How long each flush takes while leaders change.

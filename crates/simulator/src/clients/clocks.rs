@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_admin::TopicAdmin;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{ProducerIdentity, TopicRef};
 use chronik_util::clock::TOLERANCE_MS;
@@ -19,6 +18,7 @@ use super::producer::{SendOutcome, batch, send};
 use super::session::Session;
 use super::table::create;
 use crate::clocks::OFFSETS_RETENTION;
+use crate::commands::Queries;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use chronik_admin::{AdminBackend, NodeAdmin, PartitionAdmin, TopicAdmin};
 use chronik_admin_types::v1::{AlterTopicRequest, DrainRequest, TransferLeaderRequest, UndeleteTopicRequest};
 use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
@@ -15,6 +14,7 @@ use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 
 use super::session::{Session, name_of};
 use crate::activity;
+use crate::commands::{Commands, Queries};
 use crate::parts::{Part, Parts};
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{Observe, SettingsStore, TopicAdmin};
+use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest};
 use chronik_metadata::READ_REPLICA_RACKS;
 use chronik_status::ClusterSnapshot;
@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use super::operator::PARTITIONS;
 use super::producer::prove_writable;
 use super::session::Session;
+use crate::commands::Commands;
 
 const SECOND: Duration = Duration::from_secs(1);
 

@@ -1,11 +1,13 @@
 //! The run that combines [parts](crate::parts): workloads, operator commands, faults and settings.
 //!
 //! A [`scenario`] names the parts, either by presets or from the seed. The [`workloads`] share one [`world`], and go
-//! through its rounds with and without faults. Then each checks its results, and the replicas are compared.
+//! through its rounds with and without faults, and through its [`episodes`]. Then each checks its results, and the
+//! replicas are compared. A [`Sequel`] may finally roll the cluster back, clone it, or let a standby take over.
 //! [`observer`] and the clients note which parts had an effect, and [`coverage`] reports that for many runs.
 
 pub mod coverage;
 mod deviation;
+mod episodes;
 mod observer;
 mod outsiders;
 pub mod scenario;
@@ -14,8 +16,10 @@ mod world;
 
 use std::time::Duration;
 
+use crate::histories::{Fork, Sequel};
 use crate::parts::Part;
 use crate::run::processor_time;
+use crate::system;
 use crate::trace::Trace;
 use scenario::{LONGEST_ROUND, Round, Scenario};
 use workloads::{Topics, Workload};
@@ -30,26 +34,36 @@ struct Run {
     workloads: Vec<Box<dyn Workload>>,
     /// It has its own pace, and ends last, because it may give up the cluster.
     topics: Option<Topics>,
+    /// The snapshots for a rollback.
+    fork: Option<Fork>,
 }
 
 /// Runs the scenario. Returns a summary in one line, and what was wrong, in whole sentences.
 pub fn run(scenario: Scenario, trace: &Trace) -> (String, Vec<String>) {
     let (began, seed) = (processor_time(), scenario.plan.seed);
-    let mut run = Run { world: World::new(scenario, trace), workloads: Vec::new(), topics: None };
-    let result = run.start().and_then(|()| run.play_rounds()).and_then(|()| run.finish());
-    let Run { mut world, workloads, topics } = run;
+    let mut run = Run { world: World::new(scenario, trace), workloads: Vec::new(), topics: None, fork: None };
+    let result = run.start().and_then(|()| run.play_rounds()).and_then(|()| run.play_episodes());
+    let result = result.and_then(|()| run.finish());
+    let Run { mut world, workloads, topics, fork } = run;
     world.judge();
-    let findings: Vec<String> = result.err().into_iter().chain(world.findings.drain(..)).collect();
+    let mut findings: Vec<String> = result.err().into_iter().chain(world.findings.drain(..)).collect();
     let results =
         workloads.iter().map(|it| it.summary(&world)).chain(topics.iter().filter_map(Topics::summary));
+    let mut results: Vec<_> = results.collect();
+    let faults = format!("{} faults and {}", world.faults(), world.liveness);
+    if findings.is_empty() && world.scenario.parts.has_any(&Sequel::PARTS) {
+        let World { scenario: Scenario { plan, parts, .. }, primary, clients, store, pipeline, .. } = world;
+        let (stages, result) =
+            Sequel { plan, parts, cluster: primary.cluster, clients, store, pipeline, fork }.run();
+        results.extend(stages);
+        findings.extend(result.err());
+    }
     let (virtually, really) =
-        (world.now().as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
+        (system::now().as_secs_f64(), processor_time().saturating_sub(began).as_secs_f64());
     let line = format!(
-        "seed {seed}: {}, {}, {} faults and {} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
+        "seed {seed}: {}, {}, {faults} in {:.0} virtual minutes, {:.0} times as fast as the clock, trace {:08x}",
         if findings.is_empty() { "good" } else { "BAD" },
-        results.collect::<Vec<_>>().join(", "),
-        world.faults(),
-        world.liveness,
+        results.join(", "),
         virtually / 60.0,
         virtually / really,
         trace.checksum()
@@ -90,20 +104,47 @@ impl Run {
         let world = &mut self.world;
         world.trace.line(world.now(), format_args!("{round:?}"));
         world.set_clock_wrong();
-        self.workloads.iter_mut().try_for_each(|workload| workload.begin_round(world, round))?;
-        if round.has_faults {
-            world.start_faults();
-            world.pass(round.length);
-            if round.length == LONGEST_ROUND {
-                world.replace_disk();
+        self.in_round(round, |world| {
+            if round.has_faults {
+                world.start_faults();
+                world.pass(round.length);
+                if round.length == LONGEST_ROUND {
+                    world.replace_disk();
+                }
+                world.end_faults();
+            } else {
+                world.pass_calmly(round.length);
             }
-            world.end_faults();
+            Ok(())
+        })
+    }
+
+    fn play_episodes(&mut self) -> Result<(), String> {
+        let round = Round { has_faults: true, length: episodes::FAULTY_FOR };
+        if self.world.has(Part::EmptyMounts) {
+            self.in_round(round, episodes::start_on_empty_mount_point)?;
+        }
+        if self.world.has(Part::Rollbacks) {
+            self.fork = Some(self.in_round(round, episodes::take_snapshots)?);
+        }
+        Ok(())
+    }
+
+    /// Lets the workloads go through a round, in which `events` happen.
+    fn in_round<T>(
+        &mut self,
+        round: Round,
+        events: impl FnOnce(&mut World) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let world = &mut self.world;
+        self.workloads.iter_mut().try_for_each(|workload| workload.begin_round(world, round))?;
+        let result = events(world)?;
+        if round.has_faults {
             world.wait_for_health()?;
-        } else {
-            world.pass_calmly(round.length);
         }
         self.workloads.iter_mut().try_for_each(|workload| workload.end_round(world, round))?;
-        self.topics.as_mut().map_or(Ok(()), |topics| topics.check(world))
+        self.topics.as_mut().map_or(Ok(()), |topics| topics.check(world))?;
+        Ok(result)
     }
 
     fn finish(&mut self) -> Result<(), String> {

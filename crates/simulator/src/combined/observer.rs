@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::{AdminBackend, MetricsSnapshot, Observe};
+use chronik_admin::{MetricsSnapshot, Observe};
 use chronik_broker::Node;
 use futures::future::join_all;
 
 use crate::activity::{note, note_if};
 use crate::clients::Session;
+use crate::commands::Queries;
 use crate::errors;
 use crate::network::MachineId;
 use crate::parts::{Part, Parts};

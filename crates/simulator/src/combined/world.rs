@@ -10,12 +10,13 @@ use super::deviation::Deviation;
 use super::observer;
 use super::outsiders::Outsiders;
 use super::scenario::Scenario;
+use crate::clients::archive::pipeline::{Ledger, Pipeline};
 use crate::clients::{Clients, Session, operator, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
 use crate::link::Cuts;
 use crate::liveness::{Check, Summary};
-use crate::nemesis::Nemesis;
+use crate::nemesis::{Fault, Nemesis};
 use crate::parts::Part;
 use crate::resources::Resources;
 use crate::settings::Settings;
@@ -51,6 +52,8 @@ pub struct World {
     pub secondary: Option<Site>,
     /// The nodes use it only with [`Part::Archive`].
     pub store: SharedStore,
+    /// It runs only with [`Part::Pipeline`].
+    pub pipeline: Pipeline,
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
     pub liveness: Summary,
@@ -98,6 +101,7 @@ impl World {
             primary,
             secondary: None,
             store,
+            pipeline: Pipeline::new(0, Ledger::default()),
             findings: Vec::new(),
             liveness: Summary::default(),
             operations: 0,
@@ -184,7 +188,10 @@ impl World {
         let Some(since) = self.faulty_since else { return };
         self.sites().for_each(|site| site.nemesis.act(&mut site.cluster));
         self.primary.outsiders.act(&mut self.primary.cluster);
-        self.primary.deviation.act(&mut self.primary.cluster);
+        // A deviation may add a node.
+        if !self.primary.nemesis.spared.contains(&Fault::Join) {
+            self.primary.deviation.act(&mut self.primary.cluster);
+        }
         let now = self.now();
         if self.has(Part::StoreFaults)
             && let Some(conditions) = self.store.act(now)

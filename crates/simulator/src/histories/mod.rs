@@ -3,7 +3,9 @@
 //! random instant, and the application continues on a restore and on a promoted standby. The README has the rules.
 
 mod deletions;
+mod fork;
 mod owners;
+mod sequel;
 mod world;
 
 use std::time::Duration;
@@ -12,30 +14,34 @@ use chronik_admin_types::v1::CopyRole;
 use chronik_broker::SnapshotUse;
 use rand::{Rng, RngExt};
 
+use crate::activity;
 use crate::clients::archive::histories::{self as operator, Extent};
 use crate::clients::archive::pipeline::{Ledger, Pipeline, Progress};
 use crate::cluster::Cluster;
+use crate::machine::Machine;
 use crate::network::MachineId;
+use crate::parts::Part;
 use crate::run::{Plan, processor_time};
-use crate::snapshots::{self, Snapshots};
+use crate::snapshots;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
 use crate::trace::Trace;
 use deletions::Deletions;
+pub use fork::{Fork, Original};
+pub use sequel::Sequel;
+pub use world::SPARED;
 use world::SiteId::{self, Production};
 use world::World;
 
 /// The heartbeat interval and the election timeout, which are long to save CPU time.
 const TIMING: (Duration, Duration) = (Duration::from_millis(400), Duration::from_millis(1600));
 const RETENTION_CHECK_INTERVAL: Duration = Duration::from_secs(3);
-/// The longest time between the first and the last of staggered snapshots, apart from the [`Deletions`].
-const SNAPSHOT_SPREAD: Duration = Duration::from_secs(6);
 /// `keep_deleted_ms` of a cluster whose garbage collection the run waits for.
 const SHORT_KEEP_DELETED: Duration = Duration::from_mins(1);
 
 /// How a copy of production is made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Method {
+pub enum Method {
     /// Simultaneous snapshots are simply started.
     Unmarked,
     /// The operator marks simultaneous snapshots as restored or cloned.
@@ -68,13 +74,7 @@ struct Scenario {
 pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
     let began = processor_time();
     let (nodes, method) = CASES[(plan.seed / 2) as usize % CASES.len()];
-    let mut scenario = Scenario {
-        world: World::new(plan, trace),
-        timeline: String::new(),
-        archived: Progress::default(),
-        stages: Vec::new(),
-        deletions: None,
-    };
+    let mut scenario = Scenario::new(World::new(plan, trace));
     let result = scenario.run(nodes, method, plan.seed.is_multiple_of(2));
     let Scenario { world, stages, .. } = scenario;
     let (virtually, really) =
@@ -93,6 +93,16 @@ pub fn run(plan: Plan, trace: &Trace) -> (String, Vec<String>) {
 }
 
 impl Scenario {
+    fn new(world: World) -> Self {
+        Self {
+            world,
+            timeline: String::new(),
+            archived: Progress::default(),
+            stages: Vec::new(),
+            deletions: None,
+        }
+    }
+
     fn run(&mut self, nodes: MachineId, mut method: Method, mut rolls_back: bool) -> Result<(), String> {
         self.bootstrap(Production, nodes);
         self.world.call(Production, Pipeline::create_topics)?;
@@ -102,7 +112,7 @@ impl Scenario {
         loop {
             let is_last = self.world.random.random_ratio(3, 4);
             if rolls_back {
-                self.roll_back(method, is_last)?;
+                self.roll_back(method, None, is_last)?;
             } else {
                 self.clone_production(method)?;
             }
@@ -110,16 +120,19 @@ impl Scenario {
                 if self.world.random.random_ratio(1, 3) {
                     self.move_production()?;
                 }
-                return self.lose_production(nodes);
+                let fences = self.world.random.random_ratio(1, 4);
+                return self.lose_production(nodes, fences);
             }
             method = CASES[self.world.random.random_range(0..if nodes == 1 { 2 } else { CASES.len() })].1;
             rolls_back = self.world.random.random();
         }
     }
 
-    fn roll_back(&mut self, method: Method, is_last: bool) -> Result<(), String> {
+    /// Rolls production back to an earlier `fork`, or to a new one.
+    fn roll_back(&mut self, method: Method, fork: Option<Fork>, is_last: bool) -> Result<(), String> {
         self.stages.push(format!("rollback ({method:?})"));
-        let (mut copy, ledger) = self.copy_production(method, false)?;
+        let fork = fork.map_or_else(|| self.fork(method, false), Ok)?;
+        let (mut copy, ledger) = self.copy(fork);
         let has_diverged = self.world.random.random();
         if has_diverged {
             self.deletions.iter().try_for_each(|it| it.purge_after(&mut self.world))?;
@@ -136,6 +149,7 @@ impl Scenario {
             snapshots::mark(&mut copy, SnapshotUse::Rollback)?;
         }
         self.world.add(Production, copy);
+        activity::note(Part::Rollbacks);
         self.world.start_faults(Production);
         self.continue_pipeline(Production, ledger, method)?;
         self.checkpoint()?;
@@ -163,7 +177,8 @@ impl Scenario {
         let is_original_off = pauses && self.world.random.random();
         self.stages
             .push(format!("clone ({method:?}{})", if is_original_off { ", original off" } else { "" }));
-        let (mut copy, ledger) = self.copy_production(method, is_original_off)?;
+        let fork = self.fork(method, is_original_off)?;
+        let (mut copy, ledger) = self.copy(fork);
         if has_moved {
             copy.machines.values_mut().for_each(|machine| machine.host_name = Some("clone".into()));
             if self.world.random.random() {
@@ -181,6 +196,7 @@ impl Scenario {
             snapshots::mark(&mut copy, SnapshotUse::Clone)?;
         }
         self.world.add(SiteId::Clone, copy);
+        activity::note(Part::Clones);
         self.world.start_faults(SiteId::Clone);
         self.continue_pipeline(SiteId::Clone, ledger, method)?;
         self.world.stop_faults();
@@ -247,7 +263,7 @@ impl Scenario {
     }
 
     /// Destroys or fences production in the middle of its work. A standby and a restore must continue that work.
-    fn lose_production(&mut self, nodes: MachineId) -> Result<(), String> {
+    fn lose_production(&mut self, nodes: MachineId, fences: bool) -> Result<(), String> {
         self.stages.push("promotion".into());
         let standby_nodes = if self.world.random.random_ratio(1, 3) { nodes } else { 1 };
         self.bootstrap(SiteId::Standby, standby_nodes);
@@ -261,7 +277,8 @@ impl Scenario {
         self.world.pass(3..10)?;
         let at_ms = date_ms();
         self.world.pass(3..10)?;
-        let (ledger, promoted) = if self.world.random.random_ratio(1, 4) {
+        activity::note(Part::Takeovers);
+        let (ledger, promoted) = if fences {
             self.stages.push("fence".into());
             self.world.stop_faults();
             let pipeline = self.world.release_pipeline(Production);
@@ -285,38 +302,26 @@ impl Scenario {
         self.check_restore(self.timeline.clone(), Extent::Until(at_ms), ledger)
     }
 
-    /// Takes snapshots while production works under faults, and lets it continue unless it `stops`. Returns a
-    /// cluster with these disks, which is off, and its ledger.
-    fn copy_production(&mut self, method: Method, stops: bool) -> Result<(Cluster, Ledger), String> {
-        let world = &mut self.world;
-        let prepare = || Deletions::prepare(world, self.stages.len());
-        self.deletions = (method == Method::Staggered).then(prepare).transpose()?;
-        let first_pass = snapshots::first_pass(&world.site(Production).cluster);
-        world.start_pipeline(Production);
-        world.start_faults(Production);
-        world.pass(2..25)?;
-        let durable = world.site(Production).pipeline.ledger().durable;
-        let spread = if method == Method::Staggered { SNAPSHOT_SPREAD } else { Duration::ZERO };
-        let mut snapshots = Snapshots::schedule(&mut world.site(Production).cluster, spread);
-        self.deletions.iter().try_for_each(|it| it.delete_between(world, &mut snapshots))?;
-        while !snapshots.take_due(&mut world.site(Production).cluster) {
-            world.step()?;
-        }
+    /// Takes snapshots of production, and lets it continue unless it `stops`.
+    fn fork(&mut self, method: Method, stops: bool) -> Result<Fork, String> {
+        let pipeline = self.world.site(Production).pipeline.clone();
+        let fork = Fork::take(&mut self.world, &pipeline, method, self.stages.len())?;
         if stops {
-            world.power_off(Production);
+            self.world.power_off(Production);
         }
-        let mut ledger = world.site(Production).pipeline.ledger().fork(durable);
-        if method == Method::Staggered {
-            ledger.record_staggered_snapshots();
-        }
-        if world.random.random() {
-            snapshots.add_leftovers(&first_pass)?;
-        }
-        world.pass(2..20)?;
+        self.world.pass(2..20)?;
+        Ok(fork)
+    }
+
+    /// Returns a cluster with the disks of a fork, which is off, and its ledger.
+    fn copy(&mut self, Fork { snapshots, ledger, deletions }: Fork) -> (Cluster, Ledger) {
+        let world = &mut self.world;
         let mut copy =
             Cluster::empty(world.random.next_u64(), world.trace.clone(), Some(world.store.clone()));
         snapshots.restore(&mut copy);
-        Ok((copy, ledger))
+        copy.machines.values_mut().for_each(configure);
+        self.deletions = deletions;
+        (copy, ledger)
     }
 
     /// Starts the application as soon as a copy serves, and lets it work for a while. Transactions may be torn only
@@ -327,7 +332,9 @@ impl Scenario {
         if method != Method::Unmarked {
             let incomplete = self.world.call(id, operator::acknowledge_transactions)?;
             if !incomplete.is_empty() {
-                if self.world.site(id).cluster.machines.len() == 1 {
+                let is_whole =
+                    |producer: &String| self.deletions.iter().any(|it| it.is_whole_transaction(producer));
+                if incomplete.iter().any(is_whole) || self.world.site(id).cluster.machines.len() == 1 {
                     return Err(format!("{id:?} calls whole transactions incomplete: {incomplete:?}."));
                 }
                 self.stages.push("acknowledgement".into());
@@ -381,8 +388,7 @@ impl Scenario {
             Cluster::new(nodes, world.random.next_u64(), world.trace.clone(), Some(world.store.clone()));
         cluster.destroy();
         for machine in cluster.machines.values_mut() {
-            machine.set_timing(TIMING);
-            machine.set_retention_check_interval(RETENTION_CHECK_INTERVAL);
+            configure(machine);
             if nodes == 1 {
                 let config = machine.config_mut();
                 (config.replication_factor, config.min_insync_replicas) = (1, 1);
@@ -390,6 +396,11 @@ impl Scenario {
         }
         world.add(id, cluster);
     }
+}
+
+fn configure(machine: &mut Machine) {
+    machine.set_timing(TIMING);
+    machine.set_retention_check_interval(RETENTION_CHECK_INTERVAL);
 }
 
 fn shorten_retention(cluster: &mut Cluster) {

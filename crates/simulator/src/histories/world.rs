@@ -8,18 +8,20 @@ use rand::rngs::StdRng;
 use rand::{Rng, RngExt, SeedableRng};
 use tokio::task::JoinHandle;
 
+use super::Original;
 use super::owners::Owners;
 use crate::clients::archive::pipeline::{Ledger, Pipeline};
 use crate::clients::{Clients, Session};
 use crate::cluster::{Cluster, STEP};
 use crate::nemesis::{Fault, Nemesis};
+use crate::parts::{Part, Parts};
 use crate::run::Plan;
 use crate::store::SharedStore;
 use crate::trace::Trace;
 
 /// A cluster may have one node, or replicas that are still being copied, so no disk loses data. Dates are
 /// true, because the run waits for retention. Addresses stay, because they distinguish a rollback from a clone.
-const SPARED: [Fault; 7] = [
+pub const SPARED: [Fault; 7] = [
     Fault::DiskRots,
     Fault::DiskIsLost,
     Fault::Join,
@@ -53,7 +55,9 @@ pub struct World {
     /// The number of faults of machines and networks.
     pub faults: u64,
     faults_every: Option<Duration>,
-    clients: Clients,
+    /// The parts whose faults occur; `None`: all faults do.
+    pub parts: Option<Parts>,
+    pub clients: Clients,
     sites: BTreeMap<SiteId, Site>,
     owners: Owners,
     histories: u64,
@@ -68,6 +72,7 @@ impl World {
             trace: trace.clone(),
             faults: 0,
             faults_every: plan.faults_every,
+            parts: None,
             clients: Clients::new(),
             sites: BTreeMap::new(),
             owners: Owners::default(),
@@ -132,6 +137,7 @@ impl World {
     pub fn start_faults(&mut self, id: SiteId) {
         let Some(pause) = self.faults_every else { return };
         let mut nemesis = Nemesis::new(self.random.next_u64(), pause);
+        self.parts.iter().for_each(|parts| nemesis.limit_to(parts, None, 0));
         nemesis.spared.extend(SPARED);
         nemesis.set_next_fault(self.now() + pause.mul_f64(self.random.random()));
         self.site(id).nemesis.get_or_insert(nemesis);
@@ -206,6 +212,7 @@ impl World {
     pub fn step(&mut self) -> Result<(), String> {
         self.clients.run(STEP);
         if self.sites.values().any(|site| site.nemesis.is_some())
+            && self.parts.as_ref().is_none_or(|parts| parts.has(Part::StoreFaults))
             && let Some(conditions) = self.store.act(self.now())
         {
             self.trace.line(self.now(), format_args!("{conditions}"));
@@ -224,5 +231,29 @@ impl World {
             }
         }
         Ok(())
+    }
+}
+
+impl Original for World {
+    fn cluster(&mut self) -> &mut Cluster {
+        &mut self.site(SiteId::Production).cluster
+    }
+
+    fn clients(&self) -> &Clients {
+        &self.clients
+    }
+
+    fn session(&mut self) -> Session {
+        let site = self.sites.get_mut(&SiteId::Production).expect("the cluster was added");
+        self.clients.session_in(&mut site.cluster, "Production".into())
+    }
+
+    fn start_work(&mut self) {
+        self.start_pipeline(SiteId::Production);
+        self.start_faults(SiteId::Production);
+    }
+
+    fn step(&mut self) -> Result<(), String> {
+        Self::step(self)
     }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use chronik_admin::{AdminBackend, NodeAdmin};
 use chronik_admin_types::v1::DrainRequest;
 use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
@@ -17,6 +16,7 @@ use rand::{RngExt, SeedableRng};
 use super::Run;
 use super::rules::partitions;
 use crate::clients::Session;
+use crate::commands::Commands;
 use crate::machine::Machine;
 use crate::network::MachineId;
 

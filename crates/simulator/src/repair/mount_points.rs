@@ -1,15 +1,11 @@
 //! Nodes start on empty mount points while their volumes have most replicas of a partition.
 
-use std::time::Duration;
-
 use rand::RngExt;
 
 use super::Run;
 use crate::clients::repair;
+use crate::mount_points::{UNMOUNTED_FOR, Volume};
 use crate::network::MachineId;
-
-/// How long the volumes are missing. An empty directory that is admitted registers within a few seconds.
-const UNMOUNTED_FOR: Duration = Duration::from_secs(15);
 
 impl Run {
     /// Unmounts the only replica of a new topic or, if the metadata can spare two nodes, two of its three replicas. The
@@ -26,29 +22,13 @@ impl Run {
         self.wait_until("a healthy cluster has not created a topic", |run| {
             run.image.topic(&topic).is_some()
         })?;
-        self.cluster
-            .trace
-            .line(self.cluster.now, format_args!("nodes {unmounted:?} start on empty mount points"));
-
         let mut volumes = Vec::new();
         for &node in unmounted {
             self.rules.faulty.insert(node);
-            let (directory, back) =
-                (self.image.brokers()[&node].directory_id, self.cluster.now + Duration::from_secs(3));
-            self.machine(node).kill();
-            volumes.push((node, directory, self.machine(node).disk()));
-            self.cluster.replace_disk(node, back);
+            volumes.push(Volume::unmount(&mut self.cluster, &self.image, node));
         }
         self.pass(UNMOUNTED_FOR)?;
-        for (node, directory, volume) in volumes {
-            if self.image.is_retired(&directory) {
-                return Err(format!(
-                    "an empty directory has replaced that of node {node}, which {topic} needs"
-                ));
-            }
-            self.machine(node).insert_disk(volume);
-            self.machine(node).start();
-        }
+        volumes.into_iter().try_for_each(|volume| volume.mount(&mut self.cluster, &self.image, &topic))?;
         let serves = |run: &Self, node: &MachineId| run.cluster.machines[node].endpoint().is_some();
         self.wait_until("a node does not serve from its volume", |run| {
             unmounted.iter().all(|node| serves(run, node))

@@ -12,7 +12,6 @@ use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use chronik_admin::{BackupAdmin, TopicAdmin};
 use chronik_admin_types::v1::{
     DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoreResult, RestoredTopic,
 };
@@ -30,6 +29,7 @@ use super::queues::inherit;
 use super::requests::until;
 use super::{TABLE, Workload};
 use crate::activity;
+use crate::commands::{Commands, Queries};
 use crate::parts::Part;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;

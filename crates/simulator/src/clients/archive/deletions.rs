@@ -1,16 +1,21 @@
-//! A client that deletes keys of a compacted topic and purges topics, around the snapshots of a cluster.
+//! A client that deletes keys and topics around the snapshots of a cluster, and keeps a record on a volume that goes missing.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::{DeleteTopicRequest, EraseTopicRequest, ErasureState};
 use chronik_broker::Node;
+use chronik_kafka::Backend;
+use chronik_kafka::backend::{InTransaction, NewTopic, TransactionApi};
 use chronik_log::BatchBuilder;
+use rand::seq::IteratorRandom;
 use uuid::Uuid;
 
-use super::model::Records;
-use super::requests::until;
+use super::checks::STEADILY;
+use super::model::{Record, Records};
+use super::requests::{batch, until};
 use crate::clients::{Session, table};
+use crate::commands::{Commands, Queries};
 use crate::network::MachineId;
 use crate::system::date_ms;
 
@@ -45,6 +50,76 @@ pub async fn write_table(mut session: Session, name: String) -> Result<(), Strin
 pub async fn write_secret(mut session: Session, name: String) -> Result<(), String> {
     let id = create(&mut session, &name, &[]).await?;
     write(&mut session, (&name, id), 0, Some(&secret(&name))).await
+}
+
+/// The id of the producer in [`commit_and_replace`].
+pub fn transactional_id(topic: &str) -> String {
+    format!("producer-of-{topic}")
+}
+
+/// Commits a transaction in a new topic, and then replaces the topic by another one of its name.
+pub async fn commit_and_replace(mut session: Session, name: String) -> Result<(), String> {
+    let (id, producer) = (create(&mut session, &name, &[]).await?, transactional_id(&name));
+    let transaction = InTransaction { id: producer.as_str().into(), is_version_2: true };
+    let init =
+        |producer: String| async move |node: Node| node.init_transactions(producer, None, 600_000).await;
+    until!(format!("{producer} commits"), {
+        let identity = session.call_coordinator_of(&producer, init(producer.clone())).await?.ok()?;
+        let records = batch(&[Record { key: 0, value: Some(0) }], identity, 0, true);
+        session.append(&name, id, records, Some(transaction.clone())).await?.ok()?;
+        let transaction = transaction.clone();
+        let commit = async move |node: Node| node.end_transaction(transaction, identity, true).await;
+        session.call_coordinator_of(&producer, commit).await?.ok()
+    });
+    // The next producer starts once the coordinator has written the marker.
+    until!(
+        format!("{producer} starts again"),
+        session.call_coordinator_of(&producer, init(producer.clone())).await?.ok()
+    );
+    // Of a topic that the archive has never listed, a restore cannot tell whether it is deleted or new.
+    tokio::time::sleep(STEADILY).await;
+    until!(format!("{name} is deleted"), {
+        let topic = name.clone();
+        let delete = async move |node: Node| node.delete_topic(topic, DeleteTopicRequest::default()).await;
+        session.call_any(delete).await?.err().is_none_or(|problem| problem.status == 404).then_some(())
+    });
+    until!(
+        format!("{name} is replaced"),
+        create(&mut session, &name, &[]).await.ok().filter(|new| *new != id)
+    );
+    Ok(())
+}
+
+/// Creates a topic with one replica and one record. Returns the node of the replica.
+pub async fn write_only_copy(mut session: Session, name: &'static str) -> Result<MachineId, String> {
+    let topic = until!(format!("{name} is created"), {
+        let image = session.call_any(async |node| node.image()).await?;
+        let node = image.brokers().values().filter(|it| !it.draining).choose(&mut session.random)?.id;
+        let topic = NewTopic {
+            name: name.to_owned(),
+            partitions: None,
+            replication_factor: None,
+            assignments: [(0, vec![node])].into_iter().collect(),
+            configs: vec![("min.insync.replicas".to_owned(), Some("1".to_owned()))],
+        };
+        let (by, timeout) = (session.identity(), Duration::from_secs(20));
+        session.call_any(async move |node| node.create_topics(by, vec![topic], false, timeout).await).await;
+        session.topic(name).await
+    });
+    write(&mut session, (name, topic.id), 0, Some(&secret(name))).await?;
+    Ok(topic.partitions[0].replicas[0])
+}
+
+/// Checks that the topic of [`write_only_copy`] has its record, and deletes it.
+pub async fn read_only_copy(mut session: Session, name: &'static str) -> Result<(), String> {
+    let (_, records) = until!(format!("{name} is served"), {
+        let id = session.topic(name).await?.id;
+        session.read_all(name, id).await
+    });
+    if records.is_empty() {
+        return Err(format!("{name} has lost its record."));
+    }
+    session.delete(name, true).await
 }
 
 /// Deletes some keys, and waits until no replica has their records or their tombstones.
@@ -142,5 +217,5 @@ async fn read_replicas(session: &mut Session, name: &str) -> Option<Vec<(Machine
     for node in nodes {
         all.push((*node, session.read_replica(Some(*node), name, topic.id).await?.1));
     }
-    (nodes.len() >= session.endpoints.lock().len()).then_some(all)
+    (nodes.len() >= session.endpoints.lock().len().min(3)).then_some(all)
 }

@@ -1,8 +1,9 @@
 //! The operator of a cluster that runs the [pipeline](super::pipeline), and is rolled back, cloned or restored.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{BackupAdmin, Observe, Requester, TopicAdmin, TransactionAdmin};
+use chronik_admin::{Observe, Requester};
 use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{
     CopyRole, DeleteTopicRequest, EraseTopicRequest, PromoteRequest, Promoted, RestoreRequest,
@@ -11,6 +12,7 @@ use chronik_admin_types::v1::{
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
+use chronik_metadata::{LEVELS, MetadataImage};
 use kafka_protocol::error::ResponseError;
 use tokio::time::sleep;
 
@@ -20,6 +22,16 @@ use super::pipeline::{TIERED_TOPICS, TOPICS};
 use super::requests::{batch, until};
 use crate::clients::session::Connection;
 use crate::clients::{Session, patient};
+use crate::commands::{Commands, Queries};
+
+/// The latest metadata, once the cluster has the newest feature level.
+pub async fn current_image(mut session: Session) -> Result<Arc<MetadataImage>, String> {
+    let read = async |node: Node| node.confirm_metadata().await.then(|| node.image());
+    Ok(until!(
+        "the cluster has the newest feature level",
+        session.call_any(read).await?.filter(|image| image.level() == LEVELS.newest)
+    ))
+}
 
 /// Waits until an idle cluster has archived everything, and verifies the archive. Returns its timeline.
 pub async fn wait_archived(mut session: Session) -> Result<String, String> {

@@ -12,7 +12,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use chronik_admin::{GroupAdmin, RecordStore, Steering};
 use chronik_admin_types::v1::{DiscardCause, DiscardFilter, GroupInfo, ReadRecordsRequest, RecordView};
 
 use super::super::session::Session;
@@ -20,6 +19,7 @@ use super::super::shares::{DELIVERY_LIMIT, Fate, Group, SharedNotes};
 use super::TABLE;
 use super::model::{Record, Records, Topic};
 use super::requests::until;
+use crate::commands::Queries;
 
 pub const GROUP: Group = Group::Committed;
 pub const LETTERS: &str = "dlq.jobs";

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin::{Requester, Steering};
+use chronik_admin::Requester;
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, RedeliverLettersRequest, RedeliverOffsetsRequest,
@@ -21,6 +21,7 @@ use super::super::shares::SharedNotes;
 use super::job_audit::{Audit, GROUP, Jobs, LETTERS, Place, listed};
 use super::requests::until;
 use super::{TABLE, Workload};
+use crate::commands::Commands;
 use crate::parts::Part;
 
 /// A redelivery that has succeeded.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use chronik_admin::{Observe, QuotaStore, Requester, Steering, TopicAdmin};
+use chronik_admin::{Observe, Requester};
 use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
 use chronik_metadata::LETTER_IDENTITY_LEVEL;
 use rand::RngExt;
@@ -21,6 +21,7 @@ use super::link::Clusters;
 use super::queues::Consumers;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
+use crate::commands::Commands;
 use crate::dns::Dns;
 use crate::parts::Part;
 

@@ -9,7 +9,6 @@
 
 use std::time::Duration;
 
-use chronik_admin::{GroupAdmin, Linking, TopicAdmin};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, DeleteTopicRequest, LinkConnection, LinkInfo, LinkVerification, LinkedTopicState,
@@ -26,6 +25,7 @@ use super::linked_archive::RESTORED;
 use super::queues::inherit;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
+use crate::commands::{Commands, Queries};
 use crate::dns::Dns;
 use crate::parts::Part;
 

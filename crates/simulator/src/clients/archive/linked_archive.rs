@@ -5,7 +5,6 @@
 
 use std::ops::Range;
 
-use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::{AlterTopicRequest, RestoreRequest};
 use chronik_broker::Node;
 use kafka_protocol::error::ResponseError;
@@ -17,6 +16,7 @@ use super::checks::restore;
 use super::requests::{batch, until};
 use super::{TABLE, TOPICS, Workload};
 use crate::activity;
+use crate::commands::Commands;
 use crate::parts::Part;
 
 /// The name under which copies are restored.

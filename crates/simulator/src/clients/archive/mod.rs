@@ -25,7 +25,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::UndeleteTopicRequest;
 use chronik_archive::Store;
 use chronik_broker::Node;
@@ -40,6 +39,7 @@ use super::session::Session;
 use super::shares::SharedNotes;
 use super::{operator, table};
 use crate::activity;
+use crate::commands::Commands;
 use crate::dns::Dns;
 use crate::judge::PERMANENT_KEY;
 use crate::parts::{Part, Parts};

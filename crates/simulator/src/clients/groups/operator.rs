@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::Steering;
 use chronik_admin_types::v1::{PauseGroupRequest, ResetOffsetsRequest, ResetTo};
 use chronik_checker::history::Outcome;
 use chronik_log::BatchBuilder;
@@ -16,6 +15,7 @@ use super::{BACKOFF, Group, PARTITIONS, STRIDE, TOPIC, offsets};
 use crate::clients::producer::{SendOutcome, send};
 use crate::clients::session::Session;
 use crate::clients::table::create;
+use crate::commands::Commands;
 use crate::system::date_ms;
 
 /// Creates and fills the topic, and returns its id.

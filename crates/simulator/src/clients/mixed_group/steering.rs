@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use chronik_admin::Steering;
 use chronik_admin_types::v1::{PauseGroupRequest, ResetOffsetsRequest, ResetTo};
 use rand::RngExt;
 
 use super::super::operator::PARTITIONS;
 use super::super::session::Session;
 use super::{GROUP, SharedNotes, TOPIC};
+use crate::commands::Commands;
 
 /// The problems after which the group is as it was.
 const REJECTIONS: [&str; 4] = ["classic_group", "unknown_group", "leaderless", "group_not_empty"];

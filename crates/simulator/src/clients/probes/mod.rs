@@ -10,7 +10,6 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_admin::TopicAdmin;
 use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
@@ -31,6 +30,7 @@ use super::session::{Connection, PATIENCE, Session, produce_batch};
 use super::transactions::producer::offset_request;
 use super::{Clients, table};
 use crate::cluster::Cluster;
+use crate::commands::Commands;
 use crate::machine::Machine;
 
 /// The longest time that an operation may take.

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::{Linking, NodeAdmin, PartitionAdmin, TopicAdmin};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterTopicRequest, DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest,
@@ -15,6 +14,7 @@ use tokio::time::sleep;
 
 use super::super::session::Session;
 use super::{Client, PARTITIONS, Role};
+use crate::commands::Commands;
 use crate::network::MachineId;
 
 /// How long a node stays drained.

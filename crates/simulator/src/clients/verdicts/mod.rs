@@ -12,7 +12,6 @@ mod comparison;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use chronik_admin::{Linking, TopicAdmin};
 use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, CompareLinkRequest, CreateTopicRequest, DeleteTopicRequest, LinkConnection, LinkInfo,
@@ -23,6 +22,7 @@ use rand::RngExt;
 use tokio::time::{Instant, sleep};
 
 use super::session::Session;
+use crate::commands::{Commands, Queries};
 use crate::kafka_model::{BROKERS, Kafka, SharedKafka, server};
 
 /// How long one migration may take.
@@ -136,7 +136,7 @@ impl Operator {
             let name = self.kafka.lock().next_topic();
             self.session.trace(format_args!("creates {name} on both sides"));
             let request = CreateTopicRequest { topic: name.clone(), ..CreateTopicRequest::default() };
-            self.session.call_any(move |node: Node| TopicAdmin::create_topic(&node, request)).await;
+            self.session.call_any(move |node: Node| node.create_topic(request)).await;
             self.kafka.lock().create(&name, 1);
         } else {
             self.session.trace(format_args!("sees that the source {}", self.kafka.lock().fail()));
@@ -171,7 +171,7 @@ impl Operator {
     async fn delete_topic(&mut self, name: String) {
         self.session.trace(format_args!("deletes {name}"));
         let request = DeleteTopicRequest { for_good: true, ..DeleteTopicRequest::default() };
-        self.session.call_any(move |node: Node| TopicAdmin::delete_topic(&node, name, request)).await;
+        self.session.call_any(move |node: Node| node.delete_topic(name, request)).await;
     }
 
     async fn clean_up(&mut self) -> Result<(), String> {

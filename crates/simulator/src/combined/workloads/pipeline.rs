@@ -3,7 +3,7 @@
 use tokio::task::JoinHandle;
 
 use super::Workload;
-use crate::clients::archive::pipeline::{Ledger, Pipeline};
+use crate::clients::archive::pipeline::Pipeline;
 use crate::combined::world::World;
 
 pub struct Application {
@@ -13,7 +13,7 @@ pub struct Application {
 
 impl Application {
     pub fn start(world: &mut World) -> Self {
-        let (pipeline, mut session) = (Pipeline::new(0, Ledger::default()), world.session("pipeline"));
+        let (pipeline, mut session) = (world.pipeline.clone(), world.session("pipeline"));
         let running = pipeline.clone();
         let task = world.clients.spawn(async move {
             Pipeline::create_topics(session.fork()).await?;
