@@ -10,15 +10,8 @@ use crate::base::errors::{ServiceError, conflict, listed};
 /// The protection that is in force here.
 pub(crate) fn protection(context: &Context) -> Protection {
     let config = context.live_config.get();
-    let requires_login = |listener: &KafkaListener| {
-        !listener.sasl.is_empty()
-            || listener
-                .tls
-                .as_ref()
-                .is_some_and(|tls| tls.client_ca_file.is_some() && !tls.client_cert_optional)
-    };
     Protection {
-        requires_login: config.kafka_listeners().iter().all(requires_login),
+        requires_login: config.kafka_listeners().iter().all(KafkaListener::requires_login),
         enforces_acls: config.acl.enabled,
         allow_everyone_if_no_acl_found: config.acl.allow_everyone_if_no_acl_found,
         is_anonymous_super_user: config.acl.super_users.iter().any(|user| user == ANONYMOUS),
