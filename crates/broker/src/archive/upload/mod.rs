@@ -161,7 +161,7 @@ impl Archive {
         &self,
         store: &Store,
         cluster: &str,
-        led: &mut [LedPartition],
+        led: &mut Vec<LedPartition>,
     ) -> Result<(), StoreError> {
         let mut is_due = self.is_heartbeat_due() || !self.notes.lock().is_empty();
         for LedPartition { partition, progress } in &mut *led {
@@ -170,6 +170,9 @@ impl Archive {
                 || starts.get(&partition.id()).is_some_and(|all| !all.after(progress.start).is_empty());
             progress.claimed = end;
         }
+        // A partition may have changed its leader during the listings. Its later records, archived under the earlier
+        // term, would look like those of another history.
+        led.retain(|one| one.partition.ready_term() == Some(one.progress.term));
         if is_due {
             self.claim(store, cluster).await?;
             for LedPartition { partition, progress } in led {
@@ -400,4 +403,33 @@ fn own_layout(partition: &LivePartition, segments: &[RemoteSegment]) -> Layout {
         (part.first < part.end).then_some((part, segment.copy))
     };
     Layout(segments.iter().filter_map(own).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{LedPartition, Offsets, UploadProgress, own_layout};
+    use crate::archive::tests::{archive, archived_in, raise_epoch, until};
+    use crate::test_node::TestNode;
+
+    #[tokio::test]
+    async fn a_round_leaves_out_a_partition_whose_term_has_changed_since_its_listing() {
+        let dir = tempfile::tempdir().unwrap();
+        let alone = TestNode::start(archived_in(dir.path())).await;
+        until("the store is ready", async || archive(&alone).await).await;
+        let topic = alone.topic("orders", "-1").await;
+        alone.append(topic, 1).await;
+        let (node, partition) = (alone.node(), alone.partition(topic));
+        let (store, image) = (node.archive.own_store().await.unwrap(), node.context.metadata.image());
+        let (cluster, term) = (image.timeline().unwrap(), partition.ready_term().unwrap());
+        let offsets = Offsets { log_start: 0, local_start: 0, cleaned: 0 };
+        let progress = UploadProgress::of(&own_layout(&partition, &[]), offsets, term);
+        let mut led = vec![LedPartition { partition, progress }];
+        node.archive.claim_records(&store, cluster, &mut led).await.unwrap();
+        assert_eq!(led.len(), 1);
+
+        raise_epoch(&alone, topic, term + 1).await;
+        node.archive.claim_records(&store, cluster, &mut led).await.unwrap();
+        assert!(led.is_empty());
+        alone.stop().await;
+    }
 }
