@@ -68,6 +68,8 @@ struct Scenario {
     stages: Vec<String>,
     /// Present if the latest snapshots were staggered.
     deletions: Option<Deletions>,
+    /// The descriptions of the transactions that staggered snapshots have split.
+    split: Vec<String>,
 }
 
 /// Runs the clusters. Returns a summary in one line, and what was wrong, in whole sentences.
@@ -100,6 +102,7 @@ impl Scenario {
             archived: Progress::default(),
             stages: Vec::new(),
             deletions: None,
+            split: Vec::new(),
         }
     }
 
@@ -338,6 +341,7 @@ impl Scenario {
                     return Err(format!("{id:?} calls whole transactions incomplete: {incomplete:?}."));
                 }
                 self.stages.push("acknowledgement".into());
+                self.split.extend(incomplete);
                 self.world.site(id).pipeline.allow_torn_transactions();
             }
         }
@@ -363,7 +367,7 @@ impl Scenario {
     /// Checks a cluster that has its records from the archive, before and after the application continues there.
     fn check_successor(&mut self, id: SiteId, ledger: Ledger, warnings: &[String]) -> Result<(), String> {
         // No object is lost, and no fault since the last checkpoint has lasted for a minute.
-        if let Some(warning) = warnings.iter().find(|warning| warning.contains("may be incomplete")) {
+        if let Some(warning) = warnings.iter().find(|warning| self.is_unfounded(warning)) {
             return Err(format!("{id:?} warns about an undamaged archive: {warning}"));
         }
         self.world.attach(id, ledger)?;
@@ -374,6 +378,15 @@ impl Scenario {
         self.world.audit(id)?;
         self.world.destroy(id);
         Ok(())
+    }
+
+    /// Whether a warning doubts a whole transaction. The archive shows a split one while it is its producer's last,
+    /// which it never is for the application's processors.
+    fn is_unfounded(&self, warning: &str) -> bool {
+        let Some((names, _)) = warning.split_once(" may be incomplete") else { return false };
+        let is_split =
+            |name: &str| !name.starts_with("'processor-") && self.split.iter().any(|it| it.starts_with(name));
+        !names.trim_start_matches("transactions of ").split(", ").all(is_split)
     }
 
     fn wait_for_garbage_collection(&mut self) -> Result<(), String> {
