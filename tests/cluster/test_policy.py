@@ -23,7 +23,7 @@ def ctl(node, *words):
 
 
 def in_force(node):
-    return {entry["name"]: entry.get("value") for entry in ctl(node, "config", "view", node.id)["entries"]}
+    return {entry["name"]: entry.get("value") for entry in node.admin(f"/admin/v1/nodes/{node.id}/config")["entries"]}
 
 
 def wait_finding(node, code, objects):

@@ -57,6 +57,8 @@ impl Settings {
                 .or("CHRONIK_DISCOVERY_DNS", "nodes")
                 .or("CHRONIK_DISCOVERY_INITIAL_VOTERS", count.to_string())
                 .or("CHRONIK_ADVERTISE_HOST", "node")
+                // As a default, it would give way to the value of a single node.
+                .or("CHRONIK_REPLICATION_FACTOR", "3")
         });
         if self.admits_new_nodes {
             environment = environment
