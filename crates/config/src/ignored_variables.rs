@@ -271,8 +271,9 @@ fn suggestion_without_prefix(name: &str, config: &NodeConfig) -> Option<&'static
     let meant = if first == "KAFKA" {
         let rest = rest.strip_prefix("CFG_").unwrap_or(rest);
         KAFKA_BROKER_VARIABLES.contains(&rest).then(|| suggestion(rest))?
-    } else if first.chars().all(|letter| letter.is_ascii_alphabetic()) && is_typo(first, "CHRONIK") {
-        suggestion(rest)
+    } else if is_typo(first, "CHRONIK") {
+        // A script may number its nodes, as in `CHRONIK2_…`.
+        first.chars().all(|letter| letter.is_ascii_alphabetic()).then(|| suggestion(rest))?
     } else {
         let variables = settings_with_variables().map(|(_, variable)| variable);
         let mut variables = variables.chain(NODE_VARIABLES.iter().copied());
