@@ -95,7 +95,6 @@ mod tests {
             alive: true,
             draining: false,
             drained: false,
-            unmet_policy: [].into(),
             full: false,
             capacity: None,
         };
