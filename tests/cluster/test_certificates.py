@@ -52,6 +52,12 @@ def served_by(node, client, version=ssl.TLSVersion.TLSv1_3):
         return None
 
 
+def health(node, *options):
+    """Runs a command that loads these TLS options. It accepts them only if one of its addresses has https."""
+    command = [node.ctl_program, "health", *options, "--admin", f"http://{node.at('admin')},https://{node.at('admin')}"]
+    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120, env=node.environment())
+
+
 def convert(node, certificate, key, cause):
     """Follows the advice of chronikctl until it can load the files."""
     files = {"pem": certificate, "key": key}
@@ -59,7 +65,7 @@ def convert(node, certificate, key, cause):
     def connect():
         paths = [str(node.authority.directory / name) for name in files.values()]
         options = ["--ca-file", node.authority.file, "--cert-file", paths[0], "--key-file", paths[1]]
-        return " ".join(node.ctl("health", *options).stderr.split())
+        return " ".join(health(node, *options).stderr.split())
 
     assert cause in connect()
     for _ in files:
@@ -125,7 +131,7 @@ def test_a_java_keystore_with_an_entry_for_the_ca_is_converted_and_served(node):
     files = dict.fromkeys(("pem", "key"), node.authority.directory / "stored.jks")
 
     def advice():
-        error = node.ctl("health", "--cert-file", files["pem"], "--key-file", files["key"]).stderr
+        error = health(node, "--cert-file", files["pem"], "--key-file", files["key"]).stderr
         return " ".join(error.split())
 
     # The certificate, the key, and then the key again, because Java may omit the public part of an EC key.
@@ -144,7 +150,7 @@ def test_a_converted_truststore_has_only_its_own_certificates(node):
         node.authority.certify(name)
         store = f"-storetype JKS -storepass secret -keystore {name}/trust.jks"
         shell(node, f"mkdir {name} && keytool -importcert -noprompt {store} -alias {name} -file {name}.pem")
-        error = node.ctl("health", "--ca-file", node.authority.directory / name / "trust.jks").stderr
+        error = health(node, "--ca-file", node.authority.directory / name / "trust.jks").stderr
         command = " ".join(error.split()).partition(" with: ")[2]
         command = command.replace("-importkeystore", "-importkeystore -noprompt -srcstorepass secret -deststorepass secret")
         shell(node, command.replace("pkcs12 -nokeys", "pkcs12 -nokeys -passin pass:secret"))
@@ -154,7 +160,7 @@ def test_a_converted_truststore_has_only_its_own_certificates(node):
 def test_a_p521_key_is_named_as_the_cause(node):
     issue(node, "curve", "ec -pkeyopt ec_paramgen_curve:P-521")
     own = node.authority.directory / "curve"
-    error = " ".join(node.ctl("health", "--cert-file", f"{own}.pem", "--key-file", f"{own}.key").stderr.split())
+    error = " ".join(health(node, "--cert-file", f"{own}.pem", "--key-file", f"{own}.key").stderr.split())
     assert "a P-521 key is unsupported" in error
     shell(node, error.partition(" with: ")[2] + " -subj /CN=curve")
 

@@ -241,7 +241,7 @@ def test_every_finding_has_its_entry():
     promised = set(re.findall(r"`(\w+)`", described["description"]))
     views = REPOSITORY / "crates/status/src/views"
     files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs", "links.rs")
-    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs", "starting.rs", "clocks.rs")
+    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs", "starting.rs", "clocks.rs", "membership.rs", "policy.rs")
     source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
     made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
     made |= set(re.findall(r'"((?:wal|volume|disk|records)_\w+)"', (views / "volumes.rs").read_text()))

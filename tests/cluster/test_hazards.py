@@ -5,6 +5,7 @@ import re
 
 import cluster as clusters
 import pytest
+import test_policy
 from cluster import REPOSITORY, until
 from confluent_kafka import Producer
 
@@ -164,6 +165,27 @@ def exposure(script):
         script.run("link delete old --yes")
 
 
+def removal_needs_yes(script, name, settings):
+    """The only node restarts without a cluster-wide setting, which stays in force until `config unset`."""
+    with clusters.Cluster(1, settings=SETTINGS | settings) as cluster:
+        [node] = cluster.nodes
+        if "object_store" in settings:
+            until(lambda: '"behind_ms": 0' in node.ctl("backup", "status", "-o", "json").stdout, "the cluster is archived")
+        test_policy.reconfigure(cluster, node, SETTINGS)
+        until(lambda: f"config unset {name}" in node.ctl("health").stdout, "the removal waits")
+        Script(cluster, script.hazard, script.directory).needs_yes(f"config unset {name}")
+
+
+def weaker_security(script):
+    removal_needs_yes(script, "acl.enabled", {"acl": {"enabled": True}})
+
+
+def no_archive(script):
+    store = script.directory / "store"
+    store.mkdir()
+    removal_needs_yes(script, "object_store", {"object_store": {"backend": "local", "bucket": str(store)}})
+
+
 CASES = {
     case.__name__: case
     for case in (
@@ -179,6 +201,8 @@ CASES = {
         transaction_abort,
         unclean_recovery,
         exposure,
+        weaker_security,
+        no_archive,
     )
 }
 

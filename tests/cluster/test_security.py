@@ -187,14 +187,20 @@ def test_certificates_are_renewed_under_load(guarded, topic):
     assert not load.failures
 
 
-def test_a_password_is_changed_while_clients_are_connected(guarded, topic):
+def test_a_password_that_a_kafka_client_changes_ends_its_connections(guarded, topic):
     security.set_password(guarded, "bob", "old", "SCRAM-SHA-512")
-    connected = confluent_kafka.Producer(librdkafka(guarded, "SCRAM-SHA-512", "bob", "old"))
+    errors = []
+    connected = confluent_kafka.Producer(librdkafka(guarded, "SCRAM-SHA-512", "bob", "old") | {"error_cb": errors.append})
     connected.produce(topic, b"with the old one")
     assert connected.flush(30) == 0
     security.set_password(guarded, "bob", "new", "SCRAM-SHA-512")
-    connected.produce(topic, b"on the same connections")
-    assert connected.flush(30) == 0
+
+    def is_rejected():
+        connected.produce(topic, b"after the change")
+        connected.poll(0.1)
+        return any(error.code() == confluent_kafka.KafkaError._AUTHENTICATION for error in errors)
+
+    until(is_rejected, "the client has to log in again")
     later = confluent_kafka.Producer(librdkafka(guarded, "SCRAM-SHA-512", "bob", "new"))
     later.produce(topic, b"with the new one")
     assert later.flush(30) == 0
