@@ -108,6 +108,8 @@ impl Source {
             let protection = Protection {
                 requires_login: has_login,
                 enforces_acls: acls.is_some(),
+                // A link without a login can copy only the topics that anonymous clients may read.
+                is_anonymous_super_user: !has_login,
                 ..Protection::default()
             };
             Ok((protection, acls.unwrap_or_default()))
