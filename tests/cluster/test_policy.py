@@ -108,8 +108,9 @@ def test_a_rolling_restart_changes_a_value_and_a_removal_needs_a_confirmation():
         assert in_force(first)["log_retention_ms"] == "-1"
         assert "still set" in first.ctl("config", "unset", "log_retention_ms", "--yes").stderr
 
+        reconfigure(cluster, second, {"log_retention_ms": month})
+        until(lambda: in_force(first)["log_retention_ms"] == str(month), "all nodes set it", SECONDS)
         reconfigure(cluster, second, {})
-        until(lambda: in_force(first)["log_retention_ms"] == str(month), "the nodes that set it agree", SECONDS)
         reconfigure(cluster, first, {})
         wait_finding(first, "policy_unconfirmed", ["log_retention_ms"])
         assert "--yes" in first.ctl("config", "unset", "log_retention_ms").stderr
@@ -144,6 +145,7 @@ def test_a_login_turns_on_acls_and_no_node_serves_without_it():
         wait_finding(first, "policy_unmet", ["node 1"])
         assert not answers_anonymous_clients(first)
         assert "--yes" in first.ctl("config", "unset", "required_logins").stderr
+        assert "Clients will get access" in first.ctl("config", "unset", "required_logins", "--dry-run").stdout
         ctl(first, "config", "unset", "required_logins", "--yes")
         wait_finding(first, "policy_unmet", [])
         assert topic_error(first, "salaries") is None

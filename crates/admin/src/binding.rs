@@ -21,7 +21,7 @@ impl BindingObstacle {
     fn cause_and_remedy(self) -> (&'static str, &'static str) {
         match self {
             Self::NoAcls => {
-                ("this node does not apply ACLs", "an admin must set acl.enabled = true on every node")
+                ("this node does not apply ACLs", "an admin must set acl.enabled = true in the nodes' files")
             }
             Self::OldNodes => (
                 "the cluster is below feature level 19",

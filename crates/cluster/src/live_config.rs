@@ -104,8 +104,10 @@ impl LiveConfig {
             config = config.with_policy(policy);
         }
         if config != *self.get() {
-            let policy = sources.policy.as_ref().map(|policy| &policy.values);
-            info!(all_nodes = ?all, this_node = ?own, ?policy, "applying live settings");
+            let values = sources.policy.iter().flat_map(|policy| &policy.values);
+            let policy: Vec<_> =
+                values.map(|(setting, value)| format!("{}={value}", setting.name())).collect();
+            info!(all_nodes = ?all, this_node = ?own, policy = %policy.join(" "), "applying live settings");
             self.groups.set_catch_up_rate(config.upkeep.replica_move_rate.unwrap_or(0));
             self.current.send_replace(Arc::new(config));
         }

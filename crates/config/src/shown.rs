@@ -123,9 +123,13 @@ impl NodeConfig {
         self.origins.by_name.contains_key(name)
     }
 
+    /// Where the node's own configuration makes a setting, in words.
+    pub(crate) fn own_origin(&self, name: &str) -> String {
+        self.origins.by_name.get(name).map_or_else(|| "default".to_owned(), describe_origin)
+    }
+
     fn entry(&self, name: &str, value: Option<String>) -> ConfigEntry {
-        let origin = self.origins.by_name.get(name).map_or_else(|| "default".to_owned(), describe_origin);
-        let origin = self.origins.live.get(name).cloned().unwrap_or(origin);
+        let origin = self.origins.live.get(name).cloned().unwrap_or_else(|| self.own_origin(name));
         ConfigEntry { name: name.to_owned(), value, origin, secret: false }
     }
 

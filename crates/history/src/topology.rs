@@ -73,6 +73,10 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     let mut observations = Vec::new();
     nodes(before, after, &mut observations);
     operations(before, after, &mut observations);
+    for change in after.image.access_changes_since(&before.image) {
+        let message = format!("the cluster's policy has changed: {change}");
+        observations.push(observation(EventKind::AccessChanged, "all nodes", message));
+    }
     for topic in changed_topics(before, after) {
         let old = before.image.topic_by_id(&topic.id).filter(|old| !Arc::ptr_eq(old, topic));
         for (index, partition) in (0..).zip(&topic.partitions) {

@@ -1,8 +1,8 @@
 //! Decides which values of the [cluster-wide settings](chronik_config::policy) are in force.
 //!
 //! Each broker reports the values that its own configuration sets. A value changes when all brokers that set it agree.
-//! A change that can do harm needs an operator's confirmation if it comes from the removal of a setting, from a weaker
-//! listener or from a broker that has just joined.
+//! A change that can do harm must be set on every broker. It needs an operator's confirmation if it comes from the
+//! removal of a setting or from a weaker listener.
 //!
 //! In an upgraded cluster the policy begins once every broker has reported. Where their values differ then, each broker
 //! keeps its own until they agree.
@@ -73,8 +73,8 @@ impl Policy {
         };
     }
 
-    /// Adopts the value on which the brokers agree, unless it needs a confirmation.
-    fn decide(&mut self, setting: Setting, is_from_newcomer: bool) {
+    /// Adopts the value on which the brokers agree. One that can do harm must be set on all of them, unless `one_suffices`.
+    fn decide(&mut self, setting: Setting, one_suffices: bool) {
         let (in_force, mut proposals) = (self.in_force(), self.proposals(setting));
         let (agreed, default) = (proposals.pop_first(), in_force.default_of(setting));
         let new = agreed.clone().or(default.clone());
@@ -85,8 +85,10 @@ impl Policy {
         if !proposals.is_empty() || (keeps_default && new != default) {
             return;
         }
-        let needs_confirmation = agreed.is_none() || is_from_newcomer || setting == Setting::RequiredLogins;
-        if !needs_confirmation || setting.risk(in_force.value(setting).as_ref(), new.as_ref()).is_none() {
+        let is_set_on_all = self.reports.values().all(|report| report.values.contains_key(&setting));
+        let is_intended =
+            agreed.is_some() && (one_suffices || is_set_on_all) && setting != Setting::RequiredLogins;
+        if is_intended || setting.risk(in_force.value(setting).as_ref(), new.as_ref()).is_none() {
             self.adopt(setting, agreed);
         }
     }
@@ -133,7 +135,10 @@ impl Policy {
         }
         let is_kept =
             |broker: BrokerId| self.kept.get(&setting).is_some_and(|kept| kept.contains_key(&broker));
+        let strongest = self.proposals(setting).pop_last().max(value.clone());
         let differs = |(broker, own): &(&BrokerId, Option<Value>)| match own {
+            // The weaker listeners are the ones to correct, also after they were confirmed.
+            Some(_) if setting == Setting::RequiredLogins => *own != strongest,
             // Brokers may reach one store under different names. Its marker shows whether it is the same.
             Some(_) => setting != Setting::ObjectStore && *own != value,
             None => is_kept(**broker) && default != value,
@@ -186,6 +191,21 @@ impl MetadataImage {
         decided.filter_map(|setting| Some((setting, self.policy.divergence(setting)?))).collect()
     }
 
+    /// Describes each change of the settings on access since an earlier image: `acl.enabled true → false`.
+    pub fn access_changes_since(&self, earlier: &Self) -> Vec<String> {
+        if Arc::ptr_eq(&self.policy, &earlier.policy) || !earlier.policy.has_begun {
+            return Vec::new();
+        }
+        let (before, after) = (earlier.policy.in_force(), self.policy.in_force());
+        let change = |setting: Setting| {
+            let (old, new) = (before.value(setting)?, after.value(setting)?);
+            (old != new).then(|| format!("{} {old} → {new}", setting.name()))
+        };
+        let settings =
+            [Setting::AclEnabled, Setting::SuperUsers, Setting::AllowEveryone, Setting::RequiredLogins];
+        settings.into_iter().filter_map(change).collect()
+    }
+
     /// Whether a majority has shared the store. A clone must not be led to the store of its original.
     fn has_own_archive(&self) -> bool {
         self.archive_id.is_some() && self.timelines.fork() != Some(Fork::Clone)
@@ -203,20 +223,21 @@ impl MetadataImage {
         unmet: BTreeSet<Setting>,
     ) -> Result<Outcome, MetadataError> {
         let known = self.broker(id).ok_or_else(|| self.unknown_broker(id))?;
-        let is_newcomer = known.incarnation != FIRST_INCARNATION && self.policy.report(id).is_none();
+        let is_forming = known.incarnation == FIRST_INCARNATION && self.policy.report(id).is_none();
         if known.unmet_policy != unmet
             && let Some(broker) = Arc::make_mut(&mut self.brokers).get_mut(&id)
         {
             broker.unmet_policy = unmet;
         }
         if self.policy.report(id) != Some(&report) {
-            self.replace_report(id, Some(report), is_newcomer);
+            self.replace_report(id, Some(report), is_forming);
         }
         Ok(Outcome::PolicyReported)
     }
 
-    /// Replaces or removes a broker's report, and decides the settings whose values it changes.
-    pub(super) fn replace_report(&mut self, id: BrokerId, report: Option<Report>, is_newcomer: bool) {
+    /// Replaces or removes a broker's report, and decides the settings whose values it changes. `is_forming` marks the
+    /// first report of an initial voter, which counts the same in whatever order they arrive.
+    pub(super) fn replace_report(&mut self, id: BrokerId, report: Option<Report>, is_forming: bool) {
         let policy = Arc::make_mut(&mut self.policy);
         let has_login = report.as_ref().is_some_and(|report| report.has_login);
         let previous = policy.reports.remove(&id);
@@ -228,11 +249,14 @@ impl MetadataImage {
             }
         }
         if policy.has_begun {
+            let had_acls = policy.in_force().value(Setting::AclEnabled) == Some(Value::Flag(true));
+            let has_left = !policy.reports.contains_key(&id);
             for setting in Setting::ALL {
                 let before = previous.as_ref().and_then(|report| report.values.get(&setting));
-                let has_left = !policy.reports.contains_key(&id) && policy.kept.contains_key(&setting);
+                // The first broker that turns ACLs on must bring their exceptions along, or clients are locked out.
+                let is_exception = matches!(setting, Setting::SuperUsers | Setting::AllowEveryone);
                 if has_left || before != policy.own(id, setting) {
-                    policy.decide(setting, is_newcomer);
+                    policy.decide(setting, is_forming || (is_exception && !had_acls));
                 }
             }
         } else if !policy.reports.is_empty()

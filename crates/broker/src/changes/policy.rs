@@ -34,7 +34,8 @@ pub(super) fn check(
     };
     if value.is_none() && image.policy_divergences().iter().any(is_disputed) {
         let message = format!("{name} is still set in the configuration of some nodes");
-        let remedy = "give all nodes the same value or none, and restart them: see chronikctl health";
+        let remedy =
+            "remove it, or set the same value on every node, and restart them: see chronikctl health";
         return Err(invalid("restart_required", message, remedy));
     }
     Ok(())

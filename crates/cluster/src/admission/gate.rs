@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use chronik_config::NODE_IDS;
-use chronik_config::policy::Report;
+use chronik_config::policy::{AdminPort, Report};
 use chronik_metadata::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing};
 use chronik_raft::transport::hello::{Cluster, InitialVoter, Verdict};
 use uuid::Uuid;
@@ -79,8 +79,20 @@ impl Gate {
     }
 
     fn check_policy(&self) -> Admissible<()> {
-        let policy = self.registry.image().policy_of(Some(self.node.id)).unwrap_or_default();
-        policy.admit(&self.policy).map_err(|why| self.reject(Verdict::Refused, why))
+        let image = self.registry.image();
+        let policy = image.policy_of(Some(self.node.id)).unwrap_or_default();
+        policy.admit(&self.policy).map_err(|why| self.reject(Verdict::Refused, why))?;
+        let has_tls =
+            |id: &BrokerId| image.policy().report(*id).is_some_and(|it| it.admin_port == AdminPort::Tls);
+        if self.policy.admin_port == AdminPort::Open
+            && has_tls(&self.me)
+            && image.brokers().keys().all(has_tls)
+        {
+            let why = "all members serve the admin API with TLS, and this node would serve it to other hosts \
+                       without: add [admin_tls] to its configuration";
+            return Err(self.reject(Verdict::Refused, why.into()));
+        }
+        Ok(())
     }
 
     /// Returns what entitles the node to register. The image may be behind.

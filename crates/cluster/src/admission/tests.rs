@@ -632,3 +632,27 @@ async fn a_node_with_weaker_security_is_rejected_before_it_is_registered() {
     let credentials = Credentials { policy: report.encode().into(), ..Credentials::default() };
     joined(fixture.admission.join(request.unwrap().into(), CLUSTER.into(), credentials).await);
 }
+
+#[tokio::test]
+async fn a_node_with_an_open_admin_port_is_rejected_if_all_members_have_tls() {
+    use chronik_config::policy::{AdminPort, Report};
+
+    let (fixture, with) = (Fixture::new(), |admin_port| Report { admin_port, ..Report::default() });
+    fixture.registry.apply(Command::RaiseLevel { level: LEVELS.newest });
+    for id in 1..=3 {
+        fixture.registry.apply(Command::ReportPolicy {
+            id,
+            report: with(AdminPort::Tls),
+            unmet: BTreeSet::new(),
+        });
+    }
+    fixture.registry.invite(4);
+    let join = |admin_port| {
+        let request =
+            serde_json::to_vec(&registration(4, OTHER_DIRECTORY, chronik_metadata::Standing::Member));
+        let credentials = Credentials { policy: with(admin_port).encode().into(), ..Credentials::default() };
+        fixture.admission.join(request.unwrap().into(), CLUSTER.into(), credentials)
+    };
+    is_refused(&join(AdminPort::Open).await, "add [admin_tls]");
+    joined(join(AdminPort::Private).await);
+}

@@ -124,6 +124,22 @@ pub struct Report {
     pub meets: Logins,
     /// What it has for an object store that it inherits.
     pub store_access: StoreAccess,
+    /// The protection of its admin port.
+    #[serde(default)]
+    pub admin_port: AdminPort,
+}
+
+/// The protection of a node's admin port.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AdminPort {
+    /// Other hosts reach it in plaintext.
+    Open,
+    /// It is on a loopback address, or in a network that `insecure` declares as trusted.
+    #[default]
+    Private,
+    /// It requires TLS.
+    Tls,
 }
 
 /// The policy that one node has to follow.

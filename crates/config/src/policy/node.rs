@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{INHERITED, InForce, Logins, Report, Setting, Store, StoreAccess, Value};
+use super::{AdminPort, INHERITED, InForce, Logins, Report, Setting, Store, StoreAccess, Value};
 use crate::declaration;
 use crate::layer::{Located, Origin};
 use crate::{Formation, KafkaListener, NodeConfig, ObjectStoreConfig, TlsFiles, settings};
@@ -48,6 +48,17 @@ impl NodeConfig {
             has_login: listeners.iter().any(KafkaListener::requires_login),
             meets: listeners.iter().map(KafkaListener::meets).min().unwrap_or_default(),
             store_access: self.origins.store_settings.access(),
+            admin_port: self.admin_port_protection(),
+        }
+    }
+
+    fn admin_port_protection(&self) -> AdminPort {
+        if self.admin_tls.is_some() {
+            AdminPort::Tls
+        } else if self.insecure || self.bind.admin.iter().all(|at| crate::addresses::is_loopback(&at.host)) {
+            AdminPort::Private
+        } else {
+            AdminPort::Open
         }
     }
 
@@ -115,7 +126,15 @@ impl NodeConfig {
                 Setting::AclEnabled if policy.acls_by_default => Some("default with a login"),
                 _ => Some("default"),
             };
-            self.origins.live.extend(origin.map(|origin| (setting.name(), origin.to_owned())));
+            let is_overridden =
+                own != value && self.is_set(setting.name()) && !policy.set_at_run_time.contains(&setting);
+            let origin = origin.map(|origin| match own.as_ref().filter(|_| is_overridden) {
+                Some(own) => {
+                    format!("{origin}; not in force: {own} from {}", self.own_origin(setting.name()))
+                }
+                None => origin.to_owned(),
+            });
+            self.origins.live.extend(origin.map(|origin| (setting.name(), origin)));
             match value {
                 Some(value) if own.as_ref() != Some(&value) => self.set_policy_value(setting, value),
                 Some(_) => {}

@@ -124,6 +124,12 @@ fn a_value_that_is_not_in_force_gives_way_to_the_default() {
 }
 
 #[test]
+fn the_origin_names_an_own_value_that_is_not_in_force() {
+    let shown = origin(&node("log_retention_ms = 60000").with_policy(&policy_of("")), "log_retention_ms");
+    assert!(shown.starts_with("default; not in force: 60000 from file node.toml"), "{shown}");
+}
+
+#[test]
 fn the_default_replication_counts_the_nodes_of_the_cluster() {
     let replication = |config: NodeConfig, nodes| {
         let config = config.with_policy(&InForce { nodes, ..InForce::default() });

@@ -67,7 +67,42 @@ fn a_value_changes_when_all_brokers_that_set_it_agree() {
     alter(&mut image, RETENTION, None);
     assert_eq!(retention(&image, 1), -1, "a confirmation settles no disagreement");
     retains(&mut image, 2, Some(5));
+    assert_eq!((retention(&image, 3), differing(&image)), (-1, vec![1, 2]), "it deletes, so all must set it");
+    retains(&mut image, 3, Some(5));
     assert_eq!((retention(&image, 3), image.policy_divergences()), (5, vec![]));
+    retains(&mut image, 3, None);
+    (1..=2).for_each(|id| retains(&mut image, id, Some(9)));
+    assert_eq!((retention(&image, 3), image.policy_divergences()), (9, vec![]));
+}
+
+#[test]
+fn one_member_cannot_turn_acls_off() {
+    let mut image = created_at(SAFEGUARD_LEVEL);
+    (1..=3).for_each(|id| requires(&mut image, id, Logins::All, true));
+    let secured = image.clone();
+    let mut open = image.policy().report(1).unwrap().clone();
+    open.values.insert(Setting::AclEnabled, Value::Flag(false));
+    report(&mut image, 3, open.clone());
+    assert_eq!((image.access_changes_since(&secured), differing(&image)), (vec![], vec![3]));
+    (1..=2).for_each(|id| report(&mut image, id, open.clone()));
+    assert_eq!(image.access_changes_since(&secured), ["acl.enabled true → false"]);
+}
+
+#[test]
+fn one_member_adds_a_super_user_only_while_it_turns_acls_on() {
+    let with = |name: &str| {
+        let names = Value::Principals([name.to_owned()].into());
+        let values = [(Setting::AclEnabled, Value::Flag(true)), (Setting::SuperUsers, names)].into();
+        Report { values, ..Report::default() }
+    };
+    let mut image = retaining(SAFEGUARD_LEVEL, [None; 3]);
+    let open = image.clone();
+    report(&mut image, 1, with("User:a"));
+    report(&mut image, 1, with("User:b"));
+    assert_eq!(
+        image.access_changes_since(&open),
+        ["acl.enabled false → true", "acl.super_users [] → [User:a]"]
+    );
 }
 
 #[test]
@@ -132,7 +167,7 @@ fn logins_are_required_once_all_brokers_have_them_and_until_an_operator_confirms
     let mut first = image.clone();
     requires(&mut first, 1, Logins::Remote, true);
     alter(&mut first, Setting::RequiredLogins, None);
-    assert_eq!(logins(&first), Logins::Remote);
+    assert_eq!((logins(&first), differing(&first)), (Logins::Remote, vec![1]));
     (1..=3).for_each(|id| requires(&mut image, id, Logins::None, false));
     assert_eq!(logins(&image), Logins::All);
 }

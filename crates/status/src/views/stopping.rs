@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use chronik_admin_types::v1::{CanStop, CanStopNodes, FaultTolerance, Severity};
+use chronik_config::policy::Setting;
 
 use super::health::Findings;
 use super::partitions::{each, name};
@@ -241,6 +242,22 @@ impl Rest<'_> {
             |n| format!("{n} stalled, or cut off from a remaining node"),
             "health",
         );
+        let is_closed = |b: &&BrokerId| {
+            self.snapshot
+                .image
+                .broker(**b)
+                .is_some_and(|it| it.unmet_policy.contains(&Setting::RequiredLogins))
+        };
+        // A node whose own listener is closed needs a restart to open it.
+        if !self.nodes.iter().all(|b| is_closed(&b)) {
+            findings.add(
+                "node_impaired",
+                Severity::Warning,
+                named(others().filter(is_closed).collect()),
+                |n| format!("{n} with a listener that stays closed, because it lacks the cluster's login"),
+                "health",
+            );
+        }
         let lacks_volume =
             |b: &&BrokerId| self.snapshot.conditions.get(b).is_some_and(|it| !it.segments().accepts_data());
         findings.add(

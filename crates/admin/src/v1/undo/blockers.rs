@@ -61,6 +61,12 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
             "send the request to an upgraded node",
         ),
         (None, _) if adds_partitions(change) => reject("not_undoable", "only added partitions", PARTITIONS),
+        (None, _) if change.action == "config.unset" && !change.values.is_empty() => reject(
+            "not_undoable",
+            "confirmed a change of the nodes' configuration",
+            "put the earlier value back into their files, and restart them; chronikctl topic undelete may restore \
+             deleted records",
+        ),
         (None, _) => reject("nothing_changed", "changed no value", NOTHING_TO_UNDO),
     }
 }
@@ -100,6 +106,11 @@ mod tests {
             (json!({ "exact": "too_large" }), "no_earlier_values", "was truncated"),
             (json!({ "exact": { "later": 1 } }), "no_earlier_values", "newer version"),
             (json!({ "exact": unchanged }), "nothing_changed", "changed no value"),
+            (
+                json!({ "action": "config.unset", "exact": unchanged, "values": retention }),
+                "not_undoable",
+                "put the earlier value back",
+            ),
             (json!({ "values": partitions }), "not_undoable", "partitions cannot be removed"),
             (json!({ "action": "topic.delete" }), "not_undoable", "chronikctl topic undelete"),
         ] {

@@ -77,8 +77,18 @@ pub(crate) async fn alter(
     request.dry_run = change.dry_run;
     let done = client.change_settings(&request).await?;
     let names = || done.changes.iter().map(|value| value.name.clone()).collect();
-    let report =
-        render_response(common, "AlteredSettings", &done, |width| render_change(&done, width), names)?;
+    let losses = if has_policy && done.effect.is_none() {
+        preview::later_losses(&client.hazards())
+    } else {
+        String::new()
+    };
+    let report = render_response(
+        common,
+        "AlteredSettings",
+        &done,
+        |width| render_change(&done, width) + &losses,
+        names,
+    )?;
     Ok(undo::with_hint(report, call, &client, common))
 }
 
