@@ -87,6 +87,8 @@ def test_a_key_has_its_role_at_the_kafka_port_until_it_is_revoked(three, topic, 
     with contextlib.ExitStack() as stack:
         connections = [log_in(stack, each, *secret.split(".")) for each in three.nodes]
         assert connections[0].produce(topic, 0, wire.record_batch([b"x"])).error == TOPIC_AUTHORIZATION_FAILED
+        check = f"acl check --principal User:{secret.split('.')[0]} --topic {topic} --operation"
+        assert "records:write" in run(node, f"{check} write", 10).stdout and run(node, f"{check} read")
         deleted = connections[0].ask("DeleteTopics", 5, topic_names=[topic], timeout_ms=5000)
         assert [each["error_code"] for each in deleted["responses"]] == [TOPIC_AUTHORIZATION_FAILED]
         followers = []

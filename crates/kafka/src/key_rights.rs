@@ -31,6 +31,11 @@ impl KeyRights {
         self.reads_records && self.writes_records
     }
 
+    /// Whether the key may do an operation in a request that has no rule of its own, such as a fetch.
+    pub fn allows_in_general(self, operation: Operation, kind: ResourceType, is_internal: bool) -> bool {
+        self.allows(ApiKey::Fetch, operation, kind, is_internal)
+    }
+
     /// Whether the key may do an operation for which a request of `api` checks the ACLs. `is_internal` is
     /// whether the resource is a topic that the brokers write.
     pub(crate) fn allows(

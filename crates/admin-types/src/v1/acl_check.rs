@@ -55,6 +55,8 @@ pub enum AclReason {
     NoAllowAcl,
     /// Denied, because only entries with its literal name give access to the topic, and none allows it.
     GuardedTopic,
+    /// Denied, because the principal is an API key whose role and rights do not include it.
+    KeyRole,
     /// A reason that only a newer version knows.
     #[default]
     #[serde(other)]

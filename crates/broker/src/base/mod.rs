@@ -7,6 +7,7 @@ pub(crate) mod errors;
 pub(crate) mod expiry;
 mod failures;
 pub(crate) mod host_name;
+pub(crate) mod key_roles;
 pub mod last_lines;
 pub(crate) mod log_marks;
 mod lost_logs;

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use super::{StatusService, visible_clients};
 use crate::base::errors::{ServiceError, stopping};
+use crate::base::key_roles::role_denies;
 use crate::data::topics::auto_created::is_auto_created;
 
 const DEFAULT_WINDOW_SECS: u64 = 60;
@@ -104,6 +105,9 @@ impl StatusService {
             let evidence = Evidence {
                 snapshot: &snapshot,
                 authorizer: authorizer.as_deref(),
+                role_denies: &|principal, it| {
+                    role_denies(&snapshot.image, principal, it.operation, it.kind, &it.name)
+                },
                 transactions: &transactions,
                 groups: &groups,
                 assessments: &assessments,

@@ -1,4 +1,4 @@
-//! Diagnoses the operations that ACLs have denied, and still deny.
+//! Diagnoses the operations that ACLs or the role of an API key have denied, and still deny.
 
 use chronik_acl::{Operation, ResourceType, Who, host_text};
 use chronik_admin_types::v1::{Diagnosis, streams_application_ids};
@@ -10,11 +10,21 @@ use super::{Client, Evidence, applications};
 use crate::advice::{Granted, Suggestion, diagnosis};
 
 pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut Topics<'_>) -> Vec<Diagnosis> {
-    let (Some(authorizer), Some(principal)) = (evidence.authorizer, &client.key.principal) else {
-        return Vec::new();
-    };
+    let Some(principal) = &client.key.principal else { return Vec::new() };
     let mut diagnoses = Vec::new();
     for denial @ Denial { operation, kind, name, host } in &client.activity.denials {
+        let denied = format!("{principal} is denied {} on {} {name}", lowercase(operation), lowercase(kind));
+        if (evidence.role_denies)(principal, denial) && !is_auto_creation(client, denial) {
+            let remedy = "No ACL can allow it. Records need records:read or records:write; groups and changes need the role operator. Give the client a user, or another key.";
+            diagnoses.push(diagnosis(
+                "denied_by_role",
+                format!("{denied} by the role of its API key."),
+                remedy,
+                None,
+            ));
+            continue;
+        }
+        let Some(authorizer) = evidence.authorizer else { continue };
         let who = Who { principal, host: &host_text(*host) };
         let is_idempotence = *operation == Operation::IdempotentWrite;
         // The right to write to any topic implies the right to write idempotently.
@@ -24,7 +34,6 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut To
         if is_implied || is_auto_creation(client, denial) || authorizer.may(&who, *operation, *kind, name) {
             continue;
         }
-        let denied = format!("{principal} is denied {} on {} {name}", lowercase(operation), lowercase(kind));
         let list = Some(Suggestion::ListAcls);
         diagnoses.push(if authorizer.denies(&who, *operation, *kind, name) {
             let remedy = "No grant overrides a deny rule. Delete the rule, or use another principal.";

@@ -22,7 +22,7 @@ use chronik_admin_types::v1::{
     Application, ClientActivity, ClientError, ClientVitals, Diagnosis, TransactionView,
 };
 use chronik_metadata::BrokerId;
-use chronik_vitals::{Activity, ClientKey, ErrorCount, MAX_TEXT, RecordBytes, Report, prefix, stem};
+use chronik_vitals::{Activity, ClientKey, Denial, ErrorCount, MAX_TEXT, RecordBytes, Report, prefix, stem};
 use uuid::Uuid;
 
 use crate::ClusterSnapshot;
@@ -37,6 +37,8 @@ pub struct Evidence<'a> {
     pub snapshot: &'a ClusterSnapshot,
     /// `None` if ACLs are not applied.
     pub authorizer: Option<&'a Authorizer>,
+    /// Whether a principal is an API key whose role and rights cause a denial.
+    pub role_denies: &'a dyn Fn(&str, &Denial) -> bool,
     /// The unfinished transactions, oldest first.
     pub transactions: &'a [TransactionView],
     /// The groups whose coordinators have responded.

@@ -50,6 +50,7 @@ fn list_named(authorizer: &Authorizer, clients: Vec<ReportedClient>, name: &str)
     let evidence = Evidence {
         snapshot: &snapshot,
         authorizer: Some(authorizer),
+        role_denies: &|principal, _| principal == "User:key",
         transactions: &transactions,
         groups: &[("billing".into(), billing), ("job".into(), GroupState::default())].into(),
         assessments: &[stuck],
@@ -176,6 +177,16 @@ fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
     let found = diagnose_with(&allowing(Operation::Write, "10.0.0.50"), deny).remove(0);
     assert!(found.cause.ends_with("such as 10.0.0.50."), "{}", found.cause);
     assert!(found.command.unwrap().ends_with("--topic orders --ip 10.0.0.1"));
+}
+
+#[test]
+fn a_denial_by_the_role_of_a_key_suggests_no_acl() {
+    let mut client = client("app", |it| {
+        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into())
+    });
+    client.key.principal = Some("User:key".into());
+    let found = list(&Authorizer::default(), vec![client]).clients.remove(0).diagnoses.remove(0);
+    assert_eq!((found.code.as_str(), found.command), ("denied_by_role", None));
 }
 
 #[test]

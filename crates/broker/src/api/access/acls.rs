@@ -9,6 +9,7 @@ use chronik_admin_types::v1::{AclDecision, AclEntry, AclFilter, AclReason, Acls 
 
 use crate::Node;
 use crate::api::problem::problem;
+use crate::base::key_roles::role_denies;
 use crate::data::access::acls::check_new;
 use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
@@ -33,10 +34,13 @@ impl AclStore for Node {
     }
 
     fn check_acls(&self, who: &Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> AclDecision {
+        let image = self.context.metadata.image();
+        if role_denies(&image, who.principal, operation, kind, name) {
+            return build!(AclDecision { allowed: false, reason: AclReason::KeyRole });
+        }
         let Some(settings) = self.access.acl_settings() else {
             return build!(AclDecision { allowed: true, reason: AclReason::NotApplied });
         };
-        let image = self.context.metadata.image();
         let found = chronik_acl::explain(&settings, image.acls().iter(), who, operation, kind, name);
         let entries =
             |all: Vec<&Binding>| all.into_iter().take(MAX_LISTED).cloned().map(AclEntry::from).collect();

@@ -155,7 +155,10 @@ impl CheckArgs {
 
 /// Returns the commands after which the operation is allowed. A denial wins, so its entry has to be deleted.
 fn remedies(wanted: &AclEntry, decision: &AclDecision) -> Vec<CommandLine> {
-    if decision.allowed || !operations_on(wanted.resource_type).contains(&wanted.operation) {
+    if decision.allowed
+        || decision.reason == AclReason::KeyRole
+        || !operations_on(wanted.resource_type).contains(&wanted.operation)
+    {
         return Vec::new();
     }
     let deletions = decision.denying.iter().map(|entry| CommandLine::new("acl delete").then(flags(entry)));
@@ -223,6 +226,11 @@ impl Check {
             AclReason::GuardedTopic => {
                 vec!["No ACL with this topic's literal name allows it; prefixes and * give no access to it.".into()]
             }
+            AclReason::KeyRole => vec![
+                "The role and the rights of this API key do not allow it, and no ACL can. Records need records:read or \
+                 records:write; groups and changes need the role operator. Use a user, or another key."
+                    .into(),
+            ],
             _ => vec!["The node names a reason that this version does not know.".into()],
         };
         if !other_hosts.is_empty() {
