@@ -313,7 +313,7 @@ fn unauthorized(detail: &str, first: &FirstKey) -> ApiError {
 /// Says where to get a valid key.
 fn key_hint(first: &FirstKey) -> &'static str {
     if matches!(first, FirstKey::Revoked) {
-        "the cluster's first key has been revoked; send a key from chronikctl key create in the header X-API-Key, or \
+        "the cluster's first key has been revoked; send another key in the header X-API-Key, or \
          pass it to chronikctl with --api-key-file"
     } else {
         "send the header X-API-Key; the first key is in the nodes' CHRONIK_ADMIN_API_KEY, or else in admin.key in \

@@ -83,7 +83,8 @@ pub fn decide_among_peers(
     let missing = missing(responses);
     if !missing.is_empty() {
         return Err(Undecided::Wait(format!(
-            "a first start needs every peer to answer once ({missing}): start the missing nodes, or correct [[peers]]"
+            "a first start needs every peer to answer once ({missing}): start the missing nodes, or correct [[peers]]; \
+             if they run with TLS, this node needs [node_tls] too"
         )));
     }
     let others = responses.values().flatten();
@@ -173,7 +174,8 @@ pub fn decide_by_seeds(responses: &HelloResponses) -> Result<Cluster, Undecided>
             let missing = missing(responses);
             let missing = if missing.is_empty() { "none of them has a cluster yet" } else { &missing };
             Err(Undecided::Wait(format!(
-                "no seed node belongs to a cluster ({missing}): the first node of a cluster is started with seed_nodes = []"
+                "no seed node belongs to a cluster ({missing}): the first node of a cluster is started with seed_nodes = []; \
+                 if the seed nodes run with TLS, this node needs [node_tls] too"
             )))
         }
     }
@@ -284,6 +286,7 @@ mod tests {
         assert_eq!(decide(node(1), [fresh(2), fresh(3)]), Ok(Decision::Bootstrap(founders, LEVELS.newest)));
         waits_for(decide(node(2), [fresh(1), fresh(3)]), "node 1, the peer with the lowest id");
         waits_for(decide(node(1), [fresh(2), silent(3)]), "node 3: Connection refused");
+        waits_for(decide(node(4), [silent(1)]), "needs [node_tls]");
         assert_eq!(
             decide(node(1), []),
             Ok(Decision::Bootstrap(vec![node(1)], LEVELS.newest)),

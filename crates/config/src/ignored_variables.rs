@@ -161,9 +161,11 @@ const ALIASES: &[(&str, &str)] = &[
     ("log.dirs", "CHRONIK_DATA_DIR"),
     ("log.retention.hours", "CHRONIK_LOG_RETENTION_MS"),
     ("log.retention.minutes", "CHRONIK_LOG_RETENTION_MS"),
+    ("min.isr", "CHRONIK_MIN_INSYNC_REPLICAS"),
     ("port", "CHRONIK_BIND"),
     ("retention.days", "CHRONIK_LOG_RETENTION_MS"),
     ("retention.hours", "CHRONIK_LOG_RETENTION_MS"),
+    ("sasl.enabled", "listeners"),
     ("sasl.enabled.mechanisms", "listeners"),
     ("seed.nodes", "cluster.seed_nodes"),
     ("ssl.client.auth", "listeners"),
@@ -271,6 +273,8 @@ fn suggestion_without_prefix(name: &str, config: &NodeConfig) -> Option<&'static
     let meant = if first == "KAFKA" {
         let rest = rest.strip_prefix("CFG_").unwrap_or(rest);
         KAFKA_BROKER_VARIABLES.contains(&rest).then(|| suggestion(rest))?
+    } else if name == "OBJECT_STORE_BUCKET" {
+        Some("S3_BUCKET")
     } else if is_typo(first, "CHRONIK") {
         // A script may number its nodes, as in `CHRONIK2_…`.
         first.chars().all(|letter| letter.is_ascii_alphabetic()).then(|| suggestion(rest))?
@@ -346,6 +350,9 @@ mod tests {
             ("CHRONIK_RETENTION_MS", "mean CHRONIK_LOG_RETENTION_MS?"),
             ("CHRONIC_DATA_DIR", "mean CHRONIK_DATA_DIR?"),
             ("CHRONIKDATA_DIR", "mean CHRONIK_DATA_DIR?"),
+            ("CHRONIK_MIN_ISR", "mean CHRONIK_MIN_INSYNC_REPLICAS?"),
+            ("CHRONIK_SASL_ENABLED", "mean listeners in the configuration file?"),
+            ("OBJECT_STORE_BUCKET", "mean S3_BUCKET?"),
             ("S3_BUKET", "mean S3_BUCKET?"),
             ("S3_BUCKET", "set OBJECT_STORE_BACKEND"),
             ("OBJECTSTORE_BACKEND", "mean OBJECT_STORE_BACKEND?"),
