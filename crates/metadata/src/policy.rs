@@ -88,7 +88,10 @@ impl Policy {
         let is_set_on_all = self.reports.values().all(|report| report.values.contains_key(&setting));
         let is_intended =
             agreed.is_some() && (one_suffices || is_set_on_all) && setting != Setting::RequiredLogins;
-        if is_intended || setting.risk(in_force.value(setting).as_ref(), new.as_ref()).is_none() {
+        let old = in_force.value(setting);
+        let counts_replicas = matches!(setting, Setting::ReplicationFactor | Setting::MinInsyncReplicas);
+        let is_less_redundant = counts_replicas && agreed.is_some() && new < old;
+        if is_intended || (!is_less_redundant && setting.risk(old.as_ref(), new.as_ref()).is_none()) {
             self.adopt(setting, agreed);
         }
     }

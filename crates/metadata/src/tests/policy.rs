@@ -136,6 +136,34 @@ fn neither_a_new_broker_nor_a_removed_one_shortens_the_retention() {
 }
 
 #[test]
+fn a_disputed_retention_does_not_win_when_its_opponent_gives_up() {
+    let mut image = retaining(SAFEGUARD_LEVEL, [None; 3]);
+    image.apply(register_as(4, 1, Standing::SelfInvited)).unwrap();
+    retains(&mut image, 4, Some(-1));
+    retains(&mut image, 2, Some(5));
+    let mut reverted = image.clone();
+    retains(&mut reverted, 4, None);
+    image.apply(start(removal(4, true))).unwrap();
+    image.apply(Command::RemoveBroker { id: 4 }).unwrap();
+    for image in [reverted, image] {
+        assert_eq!((retention(&image, 1), differing(&image)), (-1, vec![2]));
+    }
+}
+
+#[test]
+fn one_broker_does_not_lower_the_redundancy() {
+    let mut image = retaining(SAFEGUARD_LEVEL, [None; 3]);
+    let settings = [Setting::ReplicationFactor, Setting::MinInsyncReplicas];
+    let single = Report { values: settings.map(|it| (it, Value::Number(1))).into(), ..Report::default() };
+    let values =
+        |image: &MetadataImage| settings.map(|it| image.policy_of(Some(3)).unwrap().value(it).unwrap());
+    report(&mut image, 3, single.clone());
+    assert_eq!(values(&image), [3, 2].map(Value::Number));
+    (1..=2).for_each(|id| report(&mut image, id, single.clone()));
+    assert_eq!(values(&image), [1, 1].map(Value::Number));
+}
+
+#[test]
 fn an_upgrade_changes_no_brokers_value_until_they_agree() {
     let mut image = created_at(SAFEGUARD_LEVEL - 1);
     retains(&mut image, 1, Some(5));

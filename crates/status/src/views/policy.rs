@@ -16,6 +16,8 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
         let (name, in_force) = (setting.name(), text(policy.value(setting)));
         match divergence {
             Divergence::Brokers(own) => {
+                let others = image.brokers().keys().filter(|node| !own.contains_key(node));
+                let others = others.map(|node| format!("node {node}")).collect::<Vec<_>>().join(", ");
                 // After an upgrade, a node applies the value that it had before.
                 let in_force_on = |node: BrokerId| image.policy_of(Some(node))?.value(setting);
                 let (kept, ignored): (Vec<_>, Vec<_>) =
@@ -25,7 +27,7 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
                         format!("config view {} --show-origin", own.first().map_or(0, |(node, _)| *node));
                     let nodes =
                         own.into_iter().map(|(node, own)| format!("node {node}: {name} is {}", text(own)));
-                    let message = |n: &str| difference(setting, &in_force, n, is_kept);
+                    let message = |n: &str| difference(setting, &in_force, n, is_kept, &others);
                     findings.add("policy_differs", Severity::Warning, nodes.collect(), message, &next);
                 }
             }
@@ -63,7 +65,7 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
 }
 
 /// Describes how the configuration of the nodes differs from the value in force, and the remedy.
-fn difference(setting: Setting, in_force: &str, nodes: &str, is_kept: bool) -> String {
+fn difference(setting: Setting, in_force: &str, nodes: &str, is_kept: bool, others: &str) -> String {
     let name = setting.name();
     if setting == Setting::RequiredLogins {
         format!(
@@ -76,9 +78,10 @@ fn difference(setting: Setting, in_force: &str, nodes: &str, is_kept: bool) -> S
              the same value on every node, and restart them"
         )
     } else {
+        let awaited = if others.is_empty() { String::new() } else { format!(", including {others}") };
         format!(
             "the cluster's {name} is {in_force}, and the value of {nodes} is not in force: remove it, or set it on \
-             every node, and restart them"
+             every node{awaited}, and restart them"
         )
     }
 }
@@ -115,6 +118,20 @@ mod tests {
         about_policy(&mut findings, &upgraded(&[]));
         assert_eq!(findings.0.len(), 1);
         assert!(findings.0[0].message.contains("still applies on node 3"), "{:?}", findings.0);
+    }
+
+    #[test]
+    fn a_change_names_the_nodes_that_it_waits_for() {
+        let mut image = image();
+        image.apply(Command::RaiseLevel { level: SAFEGUARD_LEVEL }).unwrap();
+        for (id, ms) in [(1, -1), (2, -1), (3, -1), (1, 5), (2, 5)] {
+            let report =
+                Report { values: [(Setting::RetentionMs, Value::Number(ms))].into(), ..Report::default() };
+            image.apply(Command::ReportPolicy { id, report, unmet: BTreeSet::new() }).unwrap();
+        }
+        let mut findings = Findings::default();
+        about_policy(&mut findings, &ClusterSnapshot { image: Arc::new(image), ..cluster_snapshot() });
+        assert!(findings.0[0].message.contains("every node, including node 3,"), "{:?}", findings.0);
     }
 
     #[test]
