@@ -406,6 +406,9 @@ pub struct ArchiveReport {
     /// How many partitions `behind_since_ms` omits, because the node has not listed their objects since it became the leader.
     #[prost(uint64, tag = "23")]
     pub unlisted: u64,
+    /// Of a standby: whether `follow_trouble` names topics that are more open here than at their source.
+    #[prost(bool, tag = "24")]
+    pub has_exposure: bool,
 }
 
 /// A gap in the archive at which the restore of a partition has stopped.

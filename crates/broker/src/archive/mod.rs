@@ -109,6 +109,8 @@ pub(crate) struct Archive {
     following: tokio::sync::Mutex<()>,
     /// Of a standby: all that was archived until then is here, in milliseconds since 1970, as far as this node leads.
     followed_ms: Mutex<Option<i64>>,
+    /// Of a standby: whether the last comparison found topics that are more open here than at their source.
+    has_exposure: Mutex<bool>,
     /// Of a standby: what keeps topics and records from following, by where that was noticed.
     standby_errors: Mutex<BTreeMap<&'static str, String>>,
 }
@@ -167,6 +169,7 @@ impl Archive {
             promoting: InFlight::default(),
             following: tokio::sync::Mutex::default(),
             followed_ms: Mutex::default(),
+            has_exposure: Mutex::default(),
         }
     }
 

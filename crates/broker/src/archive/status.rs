@@ -91,6 +91,7 @@ impl Archive {
             gaps: self.stops.report(&self.context),
             unlisted: lag.unlisted,
             followed_ms: self.current_as_of_ms(),
+            has_exposure: *self.has_exposure.lock(),
             follow_trouble: self.standby_errors.lock().values().cloned().collect::<Vec<_>>().join("; "),
         })
     }

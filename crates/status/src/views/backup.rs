@@ -166,7 +166,8 @@ fn about_the_standby(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let mut archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
     let stopped = archives.find(|archive| {
         !archive.follow_trouble.is_empty()
-            && archive.followed_ms.is_none_or(|ms| snapshot.taken_at_ms - ms > LATE_MS)
+            && (archive.has_exposure
+                || archive.followed_ms.is_none_or(|ms| snapshot.taken_at_ms - ms > LATE_MS))
     });
     findings.add(
         "standby",

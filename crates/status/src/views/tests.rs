@@ -548,10 +548,12 @@ fn a_standby_that_an_error_has_stopped_is_not_healthy() {
         ("timed out", Some(now), Severity::Info),
         ("timed out", Some(now - 61_000), Severity::Warning),
         ("its timeline has ended", None, Severity::Warning),
+        ("open here", Some(now), Severity::Warning),
     ] {
         change_known(&mut snapshot, 1, |known| {
             let archive = known.node.archive.get_or_insert_default();
             (archive.follow_trouble, archive.followed_ms) = (error.into(), followed_ms);
+            archive.has_exposure = error == "open here";
         });
         let finding = report(&snapshot).findings.into_iter().find(|it| it.code == "standby").unwrap();
         assert_eq!(finding.severity, expected, "{error}");

@@ -38,6 +38,7 @@ pub(in crate::archive) async fn run(archive: Arc<Archive>, task: Task) {
         let Some(cluster) = image.actively_following().filter(|cluster| leads && archive.may_copy(cluster))
         else {
             (seen, compared) = (None, None);
+            *archive.has_exposure.lock() = false;
             archive.standby_errors.lock().remove(TOPICS);
             continue;
         };
@@ -89,6 +90,7 @@ impl Archive {
         let image = self.context.metadata.image();
         let followed = followed(&image, cluster);
         let (withheld, exposure) = self.withheld_by_standby(&theirs);
+        *self.has_exposure.lock() = exposure.is_some();
         let new: Vec<_> = theirs
             .topics
             .iter()
