@@ -73,6 +73,20 @@ def test_tiered_records_without_a_segment_are_missing_although_a_shared_object_h
     assert "copy" not in archived.ctl("topic", "list", "-o", "name")[1].split()
 
 
+def test_nodes_that_stop_one_by_one_leave_no_record_unarchived(tmp_path, topic):
+    settings = clusters.UNHURRIED | {"object_store": {"backend": "local", "bucket": str(tmp_path)}}
+    with clusters.Cluster(3, settings=settings) as stopped:
+        checker.create(stopped, topic, 6, 3)
+        stopped.wait_in_sync(topic)
+        until(lambda: ctl(stopped, "backup", "status", codes=[0, 10]).get("behind_ms") == 0, "all nodes archive", SECONDS)
+        stopped.nodes[2].stop()
+        queues.produce({"bootstrap.servers": stopped.bootstrap, "sticky.partitioning.linger.ms": 0}, topic, VALUES * 20)
+        for node in stopped.nodes[:2]:
+            node.stop()
+    with clusters.Cluster(1, settings=settings) as new:
+        assert ctl(new, "restore", "--all", "--dry-run")["topics"][0]["records"] == len(VALUES) * 20
+
+
 def test_an_archive_with_only_its_settings_does_not_pass_for_one_of_empty_topics(tmp_path, topic):
     settings = {"object_store": {"backend": "local", "bucket": str(tmp_path)}}
     with clusters.Cluster(1, settings=settings) as lost:

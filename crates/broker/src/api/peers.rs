@@ -61,6 +61,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.archive, Archive::report_checksums);
     handlers.serve(&node.archive, Archive::report_archived_offsets);
     handlers.serve(&node.archive, Archive::relist);
+    handlers.serve(&node.archive, Archive::flush_here);
     handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.status, StatusService::report_clients);
     handlers.serve(&node.links, Links::handle_peer);

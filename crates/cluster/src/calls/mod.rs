@@ -124,6 +124,8 @@ pub enum Method {
     ArchivedOffsets = 132,
     /// List the archived objects of a partition again, at its leader.
     RelistArchive = 133,
+    /// Archive the newest records and settings now.
+    FlushArchive = 134,
     /// Look up the readable offsets of partitions for an operator, at their leader.
     RecordOffsets = 50,
     /// Read or search records for an operator, at the partition's leader.
@@ -188,6 +190,7 @@ impl Method {
             | Self::BatchChecksums
             | Self::ArchivedOffsets
             | Self::RelistArchive
+            | Self::FlushArchive
             | Self::Register
             | Self::WriteMarkers
             | Self::Unfinished

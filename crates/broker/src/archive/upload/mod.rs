@@ -10,6 +10,7 @@
 //! Must never: take a record for archived before the store has said so, or give up.
 
 pub(super) mod compacted;
+mod flush;
 pub(super) mod reader;
 pub(super) mod segments;
 
@@ -18,7 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use tokio::time::{Instant, MissedTickBehavior, timeout};
+use tokio::time::{Instant, MissedTickBehavior};
 use tracing::warn;
 
 use super::settings::ArchivedSettings;
@@ -33,7 +34,6 @@ use chronik_cluster::now_ms;
 use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, TIMELINE_LEVEL, is_tiered};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
-use chronik_util::retry::Backoff;
 
 /// How often new records are archived.
 pub(super) const UPLOAD_INTERVAL: Duration = Duration::from_secs(5);
@@ -45,9 +45,6 @@ pub(super) const MIN_SEGMENT_BYTES: u64 = 8 << 20;
 const LISTED_AT_ONCE: usize = 64;
 /// How often a partition with lost records is listed again: an operator may have put the objects back.
 const LOST_LISTED: Duration = Duration::from_mins(1);
-
-/// How long a node that stops archives its last records.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A partition that this node leads and archives.
 pub(super) struct LedPartition {
@@ -84,30 +81,6 @@ pub(super) async fn run(archive: Arc<Archive>, task: Task) {
 }
 
 impl Archive {
-    /// Archives the settings, and the records that are committed by now. A node calls this before it gives up its leaderships
-    /// and stops, since no other node may continue.
-    pub(crate) async fn flush(&self) {
-        if self.context.config.object_store.is_none() || !self.is_identified() || self.pause_cause().is_some()
-        {
-            return;
-        }
-        let flush = async {
-            self.round(&mut *self.last_settings.lock().await).await?;
-            // Many records skip the tail, and the task for segments uploads them.
-            let due: Vec<_> = self.uploads.lock().iter().map(|(group, it)| (*group, it.claimed)).collect();
-            let is_safe = |(group, end): &(GroupId, i64)| {
-                self.uploads.lock().get(group).is_none_or(|it| it.safe >= *end)
-            };
-            Backoff::POLL.until(|| due.iter().all(is_safe)).await;
-            Ok::<_, ArchiveError>(())
-        };
-        if !matches!(timeout(FLUSH_TIMEOUT, flush).await, Ok(Ok(()))) {
-            warn!(
-                "the archive lacks this node's last records until another leader, or its next start, uploads them"
-            );
-        }
-    }
-
     /// Notes where the logs begin and end.
     pub(super) fn note_offsets(&self) {
         let (ms, partitions) = (now_ms(), self.context.partitions.all());
