@@ -182,7 +182,7 @@ fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
 #[test]
 fn a_denial_by_the_role_of_a_key_suggests_no_acl() {
     let mut client = client("app", |it| {
-        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into())
+        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into());
     });
     client.key.principal = Some("User:key".into());
     let found = list(&Authorizer::default(), vec![client]).clients.remove(0).diagnoses.remove(0);
