@@ -6,6 +6,7 @@ import checker
 import cluster as clusters
 import pytest
 from cluster import until
+from test_admission import finding
 from test_recover import create, fill, recover
 from test_starting import wait_for_advice
 
@@ -28,6 +29,8 @@ def test_the_only_copy_survives_a_start_without_its_volume(topic):
         create(cluster, topic, [3])
         load, node = fill(cluster, topic), cluster.node(3)
         volume = start_on_empty_mount_point(cluster, node)
+        until(lambda: "mount it" in str(finding(cluster.node(1), "join_rejected")), "health names the empty directory")
+        until(lambda: "see join_rejected" in str(finding(cluster.node(1), "node_down")), "health advises no removal")
         node.stop()
         shutil.rmtree(node.data)
         volume.rename(node.data)

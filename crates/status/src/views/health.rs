@@ -375,8 +375,14 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     let members = || nodes.iter().filter(|n| n.state != NodeState::Invited);
     let down = named(members().filter(|n| !n.alive).collect());
     let are_stopped = members().all(|n| n.alive || snapshot.stopped.contains(&n.node_id));
+    let mut rejected = snapshot.reports.values().flat_map(|known| &known.node.rejected_nodes);
+    let is_waiting = rejected.any(|it| members().any(|n| !n.alive && n.node_id == it.id));
     let message = |n: &str| {
-        if are_stopped {
+        if is_waiting {
+            format!(
+                "{n} down, and an empty data directory waits to join: see join_rejected before you remove a node"
+            )
+        } else if are_stopped {
             format!("{n} stopped: restart, or remove if no longer needed")
         } else {
             format!("lost contact with {n}: restart, or remove if permanently lost")
