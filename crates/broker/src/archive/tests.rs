@@ -309,7 +309,7 @@ async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_ke
     until("it ends", async || copy().partitions[0].restoring.is_none()).await;
     let (offsets, records) = content(&alone, copy().id).await;
     assert_eq!((offsets, records.len() / (64 << 10)), (0..3, 3 - corrupted), "each has lost one record");
-    assert_eq!(restore(false, false).await, (corrupted, true), "a repetition reports no success");
+    assert_eq!(restore(false, false).await, (corrupted, false), "a repetition counts the same loss");
     alone.stop().await;
 }
 

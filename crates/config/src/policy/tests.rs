@@ -58,7 +58,7 @@ fn policy_of(text: &str) -> InForce {
 fn example(setting: Setting) -> String {
     match setting {
         Setting::AclEnabled => "acl.enabled = true".into(),
-        Setting::SuperUsers => "acl = { enabled = true, super_users = ['User:a', 'User:CN=b,O=c'] }".into(),
+        Setting::SuperUsers => "acl = { enabled = true, super_users = ['User:CN=b,O=c', 'User:a'] }".into(),
         Setting::AllowEveryone => "acl = { enabled = true, allow_everyone_if_no_acl_found = true }".into(),
         Setting::RequiredLogins => LOGIN.into(),
         Setting::AutoJoin => "auto_join = true".into(),

@@ -218,22 +218,21 @@ async fn a_connection_stays_with_its_user_and_its_mechanism() {
 }
 
 #[tokio::test]
-async fn a_changed_password_ends_connections_when_their_log_in_has_run_out() {
+async fn a_connection_whose_login_has_expired_must_log_in_again_with_a_valid_password() {
     let running = guarded_for(Duration::from_millis(1)).await;
     let mut silent = running.connect().await;
-    let mut late = running.connect().await;
+    let mut wrong = running.connect().await;
     let mut knowing = running.connect().await;
-    for connection in [&mut silent, &mut late, &mut knowing] {
+    for connection in [&mut silent, &mut wrong, &mut knowing] {
         say(connection, "PLAIN", SECRET).await;
     }
-    running.node.add_user("alice", ScramMechanism::Sha256, "looking-glass");
     tokio::time::sleep(Duration::from_millis(2)).await;
     silent.send(12, &metadata(12)).await;
     assert!(silent.is_closed().await);
-    let rejected = say(&mut late, "PLAIN", SECRET).await;
+    let rejected = say(&mut wrong, "PLAIN", "\0alice\0looking-glass").await;
     assert_eq!(rejected.error_code, ResponseError::SaslAuthenticationFailed.code());
-    assert!(late.is_closed().await);
-    assert_eq!(say(&mut knowing, "PLAIN", "\0alice\0looking-glass").await.error_code, 0);
+    assert!(wrong.is_closed().await);
+    assert_eq!(say(&mut knowing, "PLAIN", SECRET).await.error_code, 0);
 }
 
 #[tokio::test]

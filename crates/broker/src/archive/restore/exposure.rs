@@ -109,7 +109,7 @@ mod tests {
 
     /// Creates a topic, waits until the archive has it, and returns the cluster's id.
     async fn archived_topic(source: &TestNode, name: &str) -> String {
-        source.topic(name, "-1").await;
+        source.append(source.topic(name, "-1").await, 1).await;
         let cluster = source.node().context.metadata.image().timeline().unwrap().to_owned();
         until("the topic is archived", async || {
             archive(source).await && {
