@@ -87,7 +87,7 @@ def wait_archived(cluster, topic, records=10):
         return [planned["records"] for planned in plan.get("topics", [])] == [records]
 
     until(has_records, "the records are archived", 90, 0.5)
-    until(lambda: linking.ctl(cluster, "backup", "status", codes=[0, 10]).get("behind_ms") == 0, "everything is archived", 90, 0.5)
+    until(lambda: linking.ctl(cluster, "backup", "status", codes=[0, 10]).get("behind_ms") == 0, "all is archived", 90, 0.5)
 
 
 def test_a_restored_cluster_and_a_promoted_standby_deliver_the_backlog(topic):
