@@ -8,10 +8,11 @@
 //! [`Group::hand_over`]: chronik_raft::Group::hand_over
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::debug;
 
@@ -46,12 +47,23 @@ pub struct Leaders {
     /// The quiesced group whose return has begun last. The next tick continues after it, so that transfers which keep
     /// failing do not hold back the others.
     last_returned: GroupId,
+    /// The moving partitions that this node has handed to a replica that leaves them. That replica returns the leadership
+    /// before the move's last step, which would never be taken if it got the leadership again.
+    handed_to_leaving: Mutex<BTreeSet<GroupId>>,
 }
 
 impl Leaders {
     /// Creates the task's state.
     pub fn new(metadata: MetadataLog, groups: Groups, liveness: Liveness, config: Arc<LiveConfig>) -> Self {
-        Self { metadata, groups, liveness, config, at_rest: None, last_returned: METADATA_GROUP }
+        Self {
+            metadata,
+            groups,
+            liveness,
+            config,
+            at_rest: None,
+            last_returned: METADATA_GROUP,
+            handed_to_leaving: Mutex::default(),
+        }
     }
 
     /// Transfers some of the leaderships that this node should not have. Returns the time from this tick to the next.
@@ -102,6 +114,8 @@ impl Leaders {
         let (metadata, partitions): (Vec<_>, Vec<_>) = led.partition(|g| g.id() == METADATA_GROUP);
         let own = suitability(image, &self.liveness, self.liveness.me());
         let pace = if own == Suitability::Drained { TransferPace::PLANNED } else { TransferPace::URGENT };
+        let moving = |id: GroupId| image.partition(id).map(|(.., it)| it).filter(|it| it.moving.is_some());
+        self.handed_to_leaving.lock().retain(|id| moving(*id).is_some());
         for groups in [partitions, metadata] {
             let transfers = groups.into_iter().filter_map(|group| {
                 let mut transfer_targets = transfer_targets(&group, image, &self.liveness);
@@ -109,8 +123,20 @@ impl Leaders {
                 if group.id() == METADATA_GROUP && !self.misses_nodes(self.liveness.me()) {
                     transfer_targets.retain(|target| !self.misses_nodes(target.broker()));
                 }
-                (!transfer_targets.is_empty())
-                    .then_some(async move { group.hand_over(&transfer_targets).await })
+                let staying = moving(group.id()).map(|partition| brokers_of(partition.target()));
+                let is_leaving =
+                    |id: &RaftNodeId| staying.as_ref().is_some_and(|all| !all.contains(&id.broker()));
+                if self.handed_to_leaving.lock().contains(&group.id()) {
+                    transfer_targets.retain(|target| !is_leaving(target));
+                }
+                let may_return = transfer_targets.iter().any(is_leaving);
+                (!transfer_targets.is_empty()).then_some(async move {
+                    let is_handed = group.hand_over(&transfer_targets).await;
+                    if is_handed && may_return {
+                        self.handed_to_leaving.lock().insert(group.id());
+                    }
+                    is_handed
+                })
             });
             let transfers: Vec<_> = transfers.take(MAX_DRAINED_PER_TICK).collect();
             let handed = pace.run(transfers, None).await;
