@@ -107,6 +107,7 @@ def test_a_rolling_restart_changes_a_value_and_a_removal_needs_a_confirmation():
         wait_finding(first, "policy_differs", [f"node 1: log_retention_ms is {month}"])
         assert in_force(first)["log_retention_ms"] == "-1"
         assert "still set" in first.ctl("config", "unset", "log_retention_ms", "--yes").stderr
+        assert f"log_retention_ms of {month} would take effect" in first.ctl("remove-node", 2, "--dry-run").stderr
 
         reconfigure(cluster, second, {"log_retention_ms": month})
         until(lambda: in_force(first)["log_retention_ms"] == str(month), "all nodes set it", SECONDS)

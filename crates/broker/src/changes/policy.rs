@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{ChangedValue, Hazard};
 use chronik_config::policy::{Risk, Setting, Value};
-use chronik_metadata::{BrokerId, Divergence, MetadataImage};
+use chronik_metadata::{BrokerId, Command, Divergence, MetadataImage};
 
-use crate::base::errors::{ServiceError, invalid};
+use crate::base::errors::{ServiceError, conflict, invalid};
 
 /// Rejects a change of a cluster-wide setting that could not take effect. `None` removes a value or confirms a change.
 pub(super) fn check(
@@ -39,6 +39,29 @@ pub(super) fn check(
         return Err(invalid("restart_required", message, remedy));
     }
     Ok(())
+}
+
+/// Rejects the removal of a node whose own value alone keeps a harmful value of the other nodes from taking effect.
+pub(crate) fn check_removal(image: &MetadataImage, node: BrokerId) -> Result<(), ServiceError> {
+    let lost = image.broker(node).map(|broker| broker.directory_id).into_iter().collect();
+    let mut after = image.clone();
+    // The removal itself reports why a node cannot leave.
+    if after.apply(Command::Recover { lost, partitions: Vec::new(), metadata_from: None, now_ms: 0 }).is_err()
+    {
+        return Ok(());
+    }
+    let mut changes = differences(image, &after, None).into_iter();
+    let Some((setting, _, Some(new))) =
+        changes.find(|(it, old, new)| it.risk(old.as_ref(), new.as_ref()).is_some())
+    else {
+        return Ok(());
+    };
+    let message = format!(
+        "without node {node}, the other nodes' {} of {new} would take effect, which can delete data or weaken security",
+        setting.name()
+    );
+    let remedy = "first give all nodes the same value, and restart them: see chronikctl health";
+    Err(conflict("policy_differs", message, remedy))
 }
 
 /// The values in force on a broker before and after a change, where they differ.

@@ -20,6 +20,7 @@ use chronik_common::config::NODE_IDS;
 
 use super::Placement;
 use crate::base::errors::{ErrorKind, ServiceError, TIMEOUT, conflict, invalid};
+use crate::changes::policy;
 use chronik_cluster::invitation::InvitedNode;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};
@@ -119,6 +120,7 @@ impl Placement {
                 .remove_unregistered(&format!("the invitation of node {node}"), command, kind, dry_run)
                 .await;
         }
+        policy::check_removal(&image, node)?;
         let reports = self.reports(&image).await;
         let (after, started) = Self::simulate(&image, &kind, dry_run)?;
         let plan = if force {
