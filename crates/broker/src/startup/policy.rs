@@ -107,11 +107,12 @@ pub(super) async fn reject_until_allowed(
     meets: Logins,
     mut config: watch::Receiver<Arc<NodeConfig>>,
 ) {
+    let mut backoff = Backoff::fixed(RETRY_PAUSE);
     while config.borrow_and_update().required_logins() > meets {
         tokio::select! {
             Ok(()) = config.changed() => {}
             accepted = socket.accept() => if accepted.is_err() {
-                sleep(RETRY_PAUSE).await;
+                backoff.pause().await;
             },
         }
     }

@@ -167,8 +167,9 @@ impl Archive {
         };
         suspend().await?;
         let renew = async {
+            let mut backoff = Backoff::fixed(RENEWAL_INTERVAL);
             loop {
-                tokio::time::sleep(RENEWAL_INTERVAL).await;
+                backoff.pause().await;
                 if let Err(error) = suspend().await {
                     return error;
                 }
