@@ -174,7 +174,7 @@ fn about_the_standby(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         if stopped.is_some() { Severity::Warning } else { Severity::Info },
         vec![format!("cluster {cluster}")],
         |other| match stopped {
-            Some(archive) => format!("this standby of {other} is not following: {}", archive.follow_trouble),
+            Some(archive) => format!("this standby of {other} has a problem: {}", archive.follow_trouble),
             None => format!("this is the standby of {other}: writes are rejected until it is promoted"),
         },
         "backup status",
