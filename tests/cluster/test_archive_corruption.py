@@ -93,7 +93,7 @@ def test_an_archive_with_only_its_settings_does_not_pass_for_one_of_empty_topics
         checker.create(lost, topic, 1, 1)
         folder = tmp_path / lost.nodes[0].identity()["cluster_id"]
         until(lambda: lost.nodes[0].ctl("restore", topic, "--as", "copy", "--dry-run").returncode == 0, "it is archived", SECONDS)
-        until(lambda: list(folder.glob("tail/*[0-9]")), "even a cluster without records writes a shared object", SECONDS)
+        until(lambda: any("#" not in path.name for path in folder.glob("tail/*")), "a shared object is written", SECONDS)
     with clusters.Cluster(1, settings=settings) as new:
         assert "--cluster-id: see chronikctl backup list" in until(
             lambda: (text := new.nodes[0].ctl("restore", topic).stderr) and "did not exist" in text and text,
