@@ -4,7 +4,6 @@
 
 mod change;
 mod decimal;
-mod macros;
 mod problem;
 mod storage;
 mod types;

@@ -5,6 +5,7 @@ use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::{PROBLEM_JSON, Problem};
+use chronik_node::base::errors::ServiceError;
 
 /// A problem as an HTTP response.
 pub(super) struct ApiError {
@@ -18,6 +19,12 @@ pub(super) struct ApiError {
 impl From<Problem> for ApiError {
     fn from(problem: Problem) -> Self {
         Self { problem: Box::new(problem), allow: None, retry_after: 1 }
+    }
+}
+
+impl From<ServiceError> for ApiError {
+    fn from(error: ServiceError) -> Self {
+        crate::problem(error).into()
     }
 }
 

@@ -16,8 +16,8 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
+use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, ChangedValue, LIST_AUDIT, Truncation};
-use chronik_admin_types::{OperationView, build};
 use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
 use chronik_status::select::MAX_LIMIT;
 use serde::Deserialize;
@@ -206,7 +206,7 @@ async fn audit(
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();
         let entries = waiting.into_iter().filter_map(visible).filter(|it| wanted.matches(&it.entry));
-        return Ok(Json(build!(AuditPage { entries: entries.collect() })));
+        return Ok(Json(AuditPage { entries: entries.collect(), ..AuditPage::default() }));
     }
     // Older nodes reject `until_ms`, so this node filters their entries.
     let uri = if until_ms.is_some() { Uri::from_static(LIST_AUDIT.path) } else { uri };
@@ -227,12 +227,12 @@ async fn audit(
     entries.truncate(limit);
     // The topic's leader also has the entries of nodes that are down, so no node is missing.
     let missing_nodes = if recalled.is_current { Vec::new() } else { gathered.missing };
-    Ok(Json(build!(AuditPage { entries, missing_nodes, unavailable: !recalled.is_current, truncation })))
+    Ok(Json(AuditPage { entries, missing_nodes, unavailable: !recalled.is_current, truncation }))
 }
 
 fn with_hazards(entry: Entry) -> Option<AuditRecord> {
     let Entry::Change(Change { entry, destructive, .. }) = entry else { return None };
-    Some(build!(AuditRecord { entry, destructive }))
+    Some(AuditRecord { entry, destructive })
 }
 
 /// Sorts changes that are given in the order of their recording, and drops repetitions. Changes within one millisecond

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use axum::response::Response;
 use chronik_admin_types::v1::{Right, Role};
 use chronik_history::Recorder;
+use chronik_node::base::caller::Requester;
 use serde::{Deserialize, Serialize};
 
 /// The id of the key that is configured, or was drawn at the first start.
@@ -64,31 +65,6 @@ impl Principal {
         } else {
             format!("the key {}", self.key_id)
         }
-    }
-}
-
-/// The key behind a request whose effect depends on its role.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Requester {
-    /// The id of the key.
-    pub key_id: String,
-    /// Its name.
-    pub key_name: String,
-    /// Whether it has the role `admin`.
-    pub is_admin: bool,
-    /// Its rights to records, including those of its role.
-    pub rights: BTreeSet<Right>,
-}
-
-impl Requester {
-    /// Whether it may read records.
-    pub fn may_read_records(&self) -> bool {
-        self.rights.contains(&Right::ReadRecords)
-    }
-
-    /// Whether it may both read and write records.
-    pub fn has_record_rights(&self) -> bool {
-        [Right::ReadRecords, Right::WriteRecords].iter().all(|right| self.rights.contains(right))
     }
 }
 

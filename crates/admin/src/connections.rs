@@ -8,8 +8,8 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
+use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
-use chronik_admin_types::{Problem, build};
 use chronik_kafka::ConnectionStats;
 use chronik_kafka::telemetry::Figure;
 use serde::Deserialize;
@@ -120,13 +120,13 @@ impl Filter {
         });
         let is_match = contains(connection.software().as_deref(), self.software.as_deref())
             && (self.group.is_none() || metrics.as_ref().is_some_and(|metrics| metrics.group == self.group));
-        is_match.then_some(build!(ConnectionInfo { metrics, ..connection }))
+        is_match.then_some(ConnectionInfo { metrics, ..connection })
     }
 }
 
 fn describe(node_id: i32, stats: &ConnectionStats) -> ConnectionInfo {
     let (name, version) = stats.software().unzip();
-    build!(ConnectionInfo {
+    ConnectionInfo {
         node_id,
         listener: stats.listener().to_owned(),
         address: stats.peer().to_string(),
@@ -139,7 +139,8 @@ fn describe(node_id: i32, stats: &ConnectionStats) -> ConnectionInfo {
         requests: stats.requests(),
         bytes_in: stats.received_bytes(),
         bytes_out: stats.sent_bytes(),
-    })
+        ..ConnectionInfo::default()
+    }
 }
 
 pub(super) fn routes() -> Vec<Route> {
@@ -175,5 +176,5 @@ async fn list_connections(
     connections.sort_by(|a, b| filter.sort.compare(a, b));
     connections.truncate(filter.limit.unwrap_or(DEFAULT_LIMIT));
     gathered.missing.retain(|node| filter.includes(*node));
-    Ok(Json(build!(ConnectionList { connections, total, missing_nodes: gathered.missing })))
+    Ok(Json(ConnectionList { connections, total, missing_nodes: gathered.missing }))
 }

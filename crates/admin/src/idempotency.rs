@@ -181,7 +181,7 @@ async fn run(
     request: Request,
     next: Next,
 ) -> Result<Response, ApiError> {
-    let view = AclView::of(backend, request.extensions())?.map(|view| view.id());
+    let view = crate::bound::view_of(backend, request.extensions())?.map(|view| view.id());
     let (parts, body) = request.into_parts();
     let body = to_bytes(body, MAX_BODY).await.map_err(|_| {
         let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");

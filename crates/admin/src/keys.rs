@@ -14,11 +14,11 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     CREATE_KEY, ChangedValue, CreatedKey, KeyInfo, KeyList, KeyView, LIST_KEYS, NewKeyRequest, REVOKE_KEY,
     RevokeKeyRequest, Right, Role,
 };
-use chronik_admin_types::{Problem, build};
 use chronik_config::ApiKey;
 use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
@@ -173,9 +173,9 @@ async fn list_keys(State(backend): Backend) -> Json<KeyList> {
             backend.key(&key.id).map(|stored| (stored.allow, stored.expires_at_ms, stored.principal));
         let (granted, expires_at_ms, principal) = stored.unwrap_or_default();
         let allow = Right::in_effect(key.role, &granted);
-        build!(KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) })
+        KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) }
     };
-    Json(build!(KeyList { keys: keys.into_iter().map(with_rights).collect() }))
+    Json(KeyList { keys: keys.into_iter().map(with_rights).collect() })
 }
 
 async fn create_key(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
@@ -219,7 +219,7 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     }
     audit.record(backend.create_key(stored)).await?;
     let secret = format!("{}.{secret}", key.id);
-    let key = build!(KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) });
+    let key = KeyInfo { principal, ..KeyInfo::new(key, allow, expires_at_ms) };
     Ok((StatusCode::CREATED, Extension(shown_once(&key.id)), Json(CreatedKey::new(key, secret)))
         .into_response())
 }

@@ -38,6 +38,7 @@ mod metrics;
 mod name;
 mod openapi;
 mod probes;
+mod problem;
 mod quotas;
 mod records;
 mod rejected_requests;
@@ -60,24 +61,21 @@ use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
 };
+use chronik_node::base::caller::Requester;
+use chronik_node::base::metrics::MetricsSnapshot;
+use chronik_node::base::readiness::Readiness;
 use futures::future::BoxFuture;
 
 pub use acls::AclStore;
 pub use api::{AdminPort, Api};
 pub use binding::BindingObstacle;
-pub use bound::previews::hide_dependants;
-pub use bound::{AclView, HIDDEN_NAME, is_allowed};
-pub use caller::Requester;
 pub use chronik_admin_types::v1::Probe;
 pub use dry_run::{DryRun, Proposal};
 pub use forward::Neighbours;
 pub use keys::{FirstKey, KeyStore, StoredKey, is_issued, key_with_secret};
-pub use metrics::{
-    ArchiveMetrics, DiskActivity, FAMILIES, Family, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, Kind,
-    LinkMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics,
-    TaskMetrics, Total, VolumeMetrics, WalMetrics, render_metrics,
-};
-pub use probes::Readiness;
+pub use metrics::{FAMILIES, Family, Kind, Total, render_metrics};
+pub use probes::serve_probes;
+pub use problem::problem;
 pub use quotas::QuotaStore;
 pub use records::{RecordClient, RecordStore};
 pub use settings::SettingsStore;

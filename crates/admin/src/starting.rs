@@ -48,7 +48,7 @@ pub(super) fn router(node: Arc<dyn StartingNode>, readiness: Readiness) -> Route
         .fallback(other_route)
         .layer(Extension(Arc::new(RejectedRequests::default())))
         .with_state(node)
-        .merge(readiness.router())
+        .merge(crate::probes::router(readiness))
 }
 
 async fn health(State(node): Node) -> (StatusCode, Json<Health>) {

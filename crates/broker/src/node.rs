@@ -1,191 +1,27 @@
-//! A node: the services of one broker, and how they are connected.
+//! A running node, which serves Kafka's requests by means of its services.
 
+use std::ops::Deref;
 use std::sync::Arc;
 
-use chronik_cluster::loads::Loads;
-use chronik_history::{Recorder, values_of};
-use chronik_kafka::{Clients, Traffic};
-
-use crate::archive::Archive;
-use crate::base::audit::Audit;
-use crate::base::context::Context;
-use crate::base::last_lines::LastLines;
-use crate::base::ports::Ports;
-use crate::changes::dependants::Dependants;
-use crate::changes::topic_changes::TopicChanges;
-use crate::changes::undo::Undo;
-use crate::coordinators::groups::ConsumerGroups;
-use crate::coordinators::share_copy::ShareCopy;
-use crate::coordinators::transactions::Transactions;
-use crate::data::access::Access;
-use crate::data::history::History;
-use crate::data::record_access::RecordAccess;
-use crate::data::records::Records;
-use crate::data::topics::Topics;
-use crate::data::transaction_registrar::Registrar;
-use crate::data::usage::Usage;
-use crate::link::Links;
-use crate::maintenance::{Maintenance, ScrubStates};
-use crate::placement::Placement;
-use crate::status::StatusService;
+use chronik_kafka::Traffic;
+use chronik_operations::Services;
 
 /// A running node. Cheap to clone.
 #[derive(Clone)]
-pub struct Node {
-    pub(crate) context: Arc<Context>,
-    pub(crate) records: Arc<Records>,
-    pub(crate) record_access: Arc<RecordAccess>,
-    pub(crate) topics: Arc<Topics>,
-    pub(crate) topic_changes: Arc<TopicChanges>,
-    pub(crate) undo: Arc<Undo>,
-    pub(crate) dependants: Arc<Dependants>,
-    pub(crate) consumer_groups: Arc<ConsumerGroups>,
-    pub(crate) transactions: Arc<Transactions>,
-    pub(crate) access: Arc<Access>,
-    pub(crate) usage: Arc<Usage>,
-    pub(crate) placement: Arc<Placement>,
-    pub(crate) history: Arc<History>,
-    pub(crate) audit: Audit,
-    pub(crate) status: Arc<StatusService>,
-    pub(crate) archive: Arc<Archive>,
-    pub(crate) links: Arc<Links>,
-    pub(crate) maintenance: Arc<Maintenance>,
-    pub(crate) ports: Arc<Ports>,
-    /// Which Kafka clients lately used which topic.
-    pub(crate) clients: Arc<Clients>,
-    /// The last lines of this process' log.
-    pub(crate) last_lines: LastLines,
+pub struct Node(pub(crate) Services);
+
+impl Deref for Node {
+    type Target = Services;
+
+    fn deref(&self) -> &Services {
+        &self.0
+    }
 }
 
 impl Node {
     /// The metadata that this node has applied.
     pub fn image(&self) -> Arc<chronik_metadata::MetadataImage> {
         self.context.metadata.image()
-    }
-
-    /// Creates the services and gives each of them the ones that it needs. No service does anything before it is called.
-    pub(crate) fn new(
-        context: Context,
-        ports: Ports,
-        last_lines: LastLines,
-        keeps_state_files: bool,
-        store: Option<chronik_archive::Store>,
-        dialer: Option<chronik_client::Dialer>,
-    ) -> Self {
-        let (context, ports, clients, loads) =
-            (Arc::new(context), Arc::new(ports), Arc::new(Clients::default()), Loads::default());
-        let (known, config) = (context.metadata.clone(), context.live_config.clone());
-        let (_, life) = (context.new_id)().as_u64_pair();
-        let kept_in = keeps_state_files.then(|| context.config.data_dir.clone());
-        let scrub_states = ScrubStates::open(context.groups.wal().disk(), &context.config.data_dir);
-        let recorder = Recorder::open(context.id(), life as u32, kept_in.as_deref(), move |object| {
-            let image = known.image();
-            values_of(&image, &config.topic_defaults().at(&image, None), object)
-        });
-        let recorder = Arc::new(recorder);
-        let audit = Audit::new(recorder.clone());
-        let registrar = Arc::new(Registrar::new(context.clone()));
-        let records = Arc::new(Records::new(context.clone(), registrar.clone()));
-        let history = Arc::new(History::new(context.clone(), records.clone(), recorder.clone()));
-        let access = Arc::new(Access::new(context.clone(), audit.clone()));
-        let topics = Arc::new(Topics::new(context.clone(), audit.clone(), access.clone()));
-        let consumer_groups = Arc::new(ConsumerGroups::new(
-            context.clone(),
-            audit.clone(),
-            topics.clone(),
-            records.clone(),
-            ports.traffic.clone(),
-        ));
-        let transactions =
-            Transactions::new(context.clone(), topics.clone(), consumer_groups.clone(), registrar);
-        let archive = Arc::new(Archive::new(
-            context.clone(),
-            audit.clone(),
-            recorder,
-            consumer_groups.clone(),
-            ShareCopy::new(context.clone(), topics.clone(), records.clone(), consumer_groups.clone()),
-            store,
-            kept_in.clone(),
-        ));
-        let links = Arc::new(Links::new(
-            context.clone(),
-            audit.clone(),
-            consumer_groups.clone(),
-            archive.clone(),
-            dialer,
-        ));
-        let placement =
-            Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
-        let (groups, moves) = (consumer_groups.clone(), placement.clone());
-        let usage = Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref()));
-        let dependants = Arc::new(Dependants {
-            context: context.clone(),
-            consumer_groups: consumer_groups.clone(),
-            access: access.clone(),
-            usage: usage.clone(),
-            clients: clients.clone(),
-            traffic: ports.traffic.clone(),
-        });
-        let topic_changes = Arc::new(TopicChanges::new(
-            context.clone(),
-            topics.clone(),
-            consumer_groups.clone(),
-            records.clone(),
-            dependants.clone(),
-        ));
-        let node = Self {
-            record_access: Arc::new(RecordAccess::new(
-                context.clone(),
-                records.clone(),
-                topics.clone(),
-                clients.uses().clone(),
-            )),
-            usage,
-            undo: Arc::new(Undo::new(
-                context.clone(),
-                topic_changes.clone(),
-                consumer_groups.clone(),
-                dependants.clone(),
-            )),
-            dependants,
-            topic_changes,
-            access: access.clone(),
-            status: Arc::new(StatusService::new(
-                context.clone(),
-                records.clone(),
-                groups,
-                transactions.clone(),
-                moves,
-                ports.clone(),
-                scrub_states.clone(),
-                archive.clone(),
-                links.clone(),
-                access.tokens.clone(),
-                life,
-            )),
-            maintenance: Arc::new(Maintenance::new(
-                context.clone(),
-                history.clone(),
-                loads,
-                scrub_states,
-                archive.clone(),
-            )),
-            archive,
-            links,
-            context,
-            records,
-            topics,
-            consumer_groups,
-            transactions,
-            placement,
-            history,
-            audit,
-            ports,
-            clients,
-            last_lines,
-        };
-        node.status.share_snapshots();
-        node
     }
 
     /// This node's broker id.

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_common::config::{Environment, Flags, NodeConfig, load};
+use chronik_config::{Environment, Flags, NodeConfig, load};
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use crate::base::last_lines::LastLines;
-use crate::data::topics::NewTopic;
 use crate::{Host, HostName, Node, Running, start};
 use chronik_log::{BatchBuilder, Limits, validate_produce};
+use chronik_node::base::last_lines::LastLines;
+use chronik_node::data::topics::NewTopic;
 use chronik_partition::{LivePartition, NewBatch};
 
 /// More than any step of a test takes.

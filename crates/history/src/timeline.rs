@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{Event, EventKind, Moment, TimelinePage, numbers, partition_named};
 
 use super::entry::{Entry, is_made, is_record_access, sentence};
@@ -45,7 +44,7 @@ pub fn timeline(object: &str, entries: &[Entry]) -> TimelinePage {
         .map(|entry| moment(entry, explained.get(entry.id()).copied().unwrap_or(0)))
         .collect();
     arrange(&mut moments);
-    build!(TimelinePage { object: object.to_owned(), moments, unavailable: false })
+    TimelinePage { object: object.to_owned(), moments, unavailable: false, ..TimelinePage::default() }
 }
 
 fn moment(entry: &Entry, explains: u64) -> Moment {

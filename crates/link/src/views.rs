@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::build;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{LinkInfo, LinkView, LinkedPartition, LinkedTopicState, LinkedTopicView};
 use chronik_metadata::link::{Link, LinkedTopic};
@@ -91,15 +90,16 @@ pub fn detail(image: &MetadataImage, link: &Link, reports: &Reports, round: Opti
     };
     let Round { errors, not_copied, groups, .. } = round;
     let not_copied = not_copied.into_iter().map(Into::into).collect();
-    build!(LinkInfo {
+    LinkInfo {
         link: view,
         topics,
         groups,
         unknown_groups,
         errors,
         not_copied,
-        missing_nodes: Vec::new()
-    })
+        missing_nodes: Vec::new(),
+        ..LinkInfo::default()
+    }
 }
 
 fn copied_topic(topic: &Topic, linked: &LinkedTopic, reports: &Reports) -> LinkedTopicView {

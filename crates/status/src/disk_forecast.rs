@@ -2,7 +2,6 @@
 //!
 //! Must never: extrapolate from a few minutes.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{NodeInfo, NodePast, NodeView};
 
 use super::{ClusterSnapshot, views};
@@ -27,14 +26,14 @@ pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeInfo> {
         let full_in = growth.and_then(|rate| node.disk_free_bytes?.checked_div(rate.try_into().ok()?));
         let warnings = report.map(|report| report.node.configuration_warnings.clone());
         let listeners = snapshot.image.broker(node.node_id).into_iter().flat_map(|broker| &broker.listeners);
-        build!(NodeInfo {
+        NodeInfo {
             listeners: listeners.map(|(name, address)| (name.clone(), address.to_string())).collect(),
             disk_growth_bytes_per_second: growth,
             disk_full_in_seconds: full_in,
             optimised: report.and_then(|report| report.node.is_optimised),
             configuration_warnings: warnings.unwrap_or_default(),
             ..NodeInfo::new(node)
-        })
+        }
     };
     views::nodes(snapshot).into_iter().map(forecast).collect()
 }

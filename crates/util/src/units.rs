@@ -64,6 +64,11 @@ pub fn seconds_between(from_ms: i64, to_ms: i64) -> u64 {
     u64::try_from(to_ms.saturating_sub(from_ms)).unwrap_or(0) / 1000
 }
 
+/// Renders a range of offsets, such as `12-15`, or `7` for a single one.
+pub fn offset_range(first: i64, last: i64) -> String {
+    if first == last { first.to_string() } else { format!("{first}-{last}") }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

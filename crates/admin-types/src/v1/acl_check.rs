@@ -16,7 +16,6 @@ pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> = Endpoint::new(
 
 /// `GET /admin/v1/acls/check`. Each list has at most 100 items.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct AclDecision {
     /// Whether the operation is allowed.
     pub allowed: bool,

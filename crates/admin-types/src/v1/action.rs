@@ -4,7 +4,6 @@ use super::Hazard;
 
 /// An action of the audit log. One that is not declared has no hazard, and cannot be undone.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub struct AuditAction {
     /// Its name in audit entries, such as `group.copy_offsets`.
     pub name: &'static str,

@@ -81,7 +81,6 @@ impl AuditEntry {
 
 /// An entry of the audit log, and whether its change was destructive.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct AuditRecord {
     /// The entry.
     #[serde(flatten)]

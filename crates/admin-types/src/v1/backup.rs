@@ -152,7 +152,6 @@ pub struct ArchivedCluster {
 /// `GET /admin/v1/backup/verify/{topic}/{partition}/{offset}`: what was read back of a partition from an offset on, and
 /// how it compares with the live log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LogVerification {
     /// The number of intact records.
     pub records: i64,
@@ -185,7 +184,6 @@ impl LogVerification {
 
 /// `GET /admin/v1/backup/verify-metadata`: the result of reading back the archived settings, indexes and footers of shared objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct MetadataVerification {
     /// Whether the archive has no settings, so that nothing can be restored.
     pub lacks_settings: bool,
@@ -212,7 +210,6 @@ pub enum CopyRole {
 /// The request to resume archiving, to abandon a timeline, or to lift its fences.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TimelineRequest {
     /// Only for resuming: what the cluster is. Required if it runs on other hosts or directories than before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -227,7 +224,6 @@ pub struct TimelineRequest {
 
 /// The response to a [`TimelineRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ChangedTimeline {
     /// The timeline in which archiving continues, or the one that is abandoned.
     pub timeline: String,
@@ -280,7 +276,6 @@ pub struct RestoreRequest {
 /// What is being restored. Records arrive in the background; clients of a partition wait until it is
 /// complete. A partition stops at corrupt records, which `GET /admin/v1/backup` then reports.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RestoreResult {
     /// The id of the cluster that archived it.
     pub cluster: String,

@@ -41,7 +41,6 @@ pub struct ClientFilter {
 /// `GET /admin/v1/clients`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ClientActivity {
     /// Those with a diagnosis first, then by traffic.
     pub clients: Vec<ClientVitals>,
@@ -76,7 +75,6 @@ impl ClientActivity {
 /// The clients with the same principal and groups whose ids differ only in generated parts, such as a final number.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Application {
     /// Their sums and diagnoses. With several clients, `client_id` is the common part of their ids.
     pub vitals: ClientVitals,

@@ -21,7 +21,6 @@ pub(super) const ACTIONS: &[AuditAction] =
 
 /// `GET /admin/v1/connections`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ConnectionList {
     /// The first connections in the requested order.
     pub connections: Vec<ConnectionInfo>,
@@ -33,7 +32,6 @@ pub struct ConnectionList {
 
 /// An open connection. The client chooses its id and the software's name and version; long ones are cut.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ConnectionInfo {
     /// The node that it is connected to.
     pub node_id: i32,

@@ -50,7 +50,6 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 
 /// `GET /admin/v1/groups`: the groups of all coordinators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct GroupList {
     /// Sorted by name.
     pub groups: Vec<GroupSummary>,
@@ -106,7 +105,6 @@ pub struct GroupSummary {
 
 /// `GET /admin/v1/groups/{group}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct GroupInfo {
     /// The same as in the list.
     #[serde(flatten)]

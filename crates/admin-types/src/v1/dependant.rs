@@ -30,7 +30,6 @@ pub const FIND_DEPENDANTS: Endpoint<DependantsRequest, DependantList, 0> = Endpo
 /// `POST /admin/v1/dependants`. The changes are examined together. Unknown objects and invalid changes affect nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DependantsRequest {
     /// Changes of topics, by name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -65,7 +64,6 @@ impl DependantsRequest {
 /// A change of a topic's partitions or settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct TopicAlteration {
     /// The new number of partitions.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -78,7 +76,6 @@ pub struct TopicAlteration {
 /// The dependants that a change would affect.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct DependantList {
     /// The first 1,000, in the order of their kinds. A dependant has one entry for each consequence.
     pub affected: Vec<Dependant>,
@@ -104,7 +101,6 @@ impl DependantList {
 
 /// Something that depends on a topic, a user or an ACL.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct Dependant {
     /// What it is.
     pub kind: DependantKind,

@@ -31,7 +31,6 @@ pub struct Truncation {
 
 /// `GET /admin/v1/journal`: what happened in the cluster, oldest first. As a stream: `GET /admin/v1/events`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct EventPage {
     /// Oldest first.
     pub events: Vec<Event>,
@@ -49,7 +48,6 @@ pub struct EventPage {
 
 /// `GET /admin/v1/audit`: change requests and denied requests from the whole cluster, newest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct AuditPage {
     /// Newest first.
     pub entries: Vec<AuditRecord>,
@@ -67,7 +65,6 @@ pub struct AuditPage {
 
 /// `GET /admin/v1/why/{object}`: the history of an object, oldest first, with each entry after its cause.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct TimelinePage {
     /// The requested object.
     pub object: String,

@@ -28,7 +28,6 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct KeyList {
     /// Sorted by id.
     pub keys: Vec<KeyInfo>,
@@ -36,7 +35,6 @@ pub struct KeyList {
 
 /// An API key with its rights and expiry, without its secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct KeyInfo {
     /// The part of the key before the dot; `bootstrap` for the key that is configured or was generated at the
     /// first start.
@@ -74,7 +72,6 @@ impl KeyInfo {
 /// `POST /admin/v1/keys`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct NewKeyRequest {
     /// A name that describes the key's purpose.
     pub name: String,
@@ -103,7 +100,6 @@ impl NewKeyRequest {
 
 /// A new API key: the only time that its secret is shown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct CreatedKey {
     /// The part of the key before the dot; `bootstrap` for the key that is configured or was generated at the
     /// first start.

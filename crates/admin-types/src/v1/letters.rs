@@ -20,7 +20,6 @@ pub const REDELIVER_LETTERS: Endpoint<RedeliverLettersRequest, LettersRedelivere
 /// `POST /admin/v1/groups/{group}/redeliver-letters`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent options")]
 pub struct RedeliverLettersRequest {
     /// The partition of the group's dead-letter topic.
@@ -51,7 +50,6 @@ pub struct RedeliverLettersRequest {
 /// The response to a [`RedeliverLettersRequest`]. A node limits one request, so continue at `next_offset`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LettersRedelivered {
     /// The offset of the dead-letter partition to continue at.
     pub next_offset: i64,
@@ -69,7 +67,6 @@ pub struct LettersRedelivered {
 /// The effect of a [`RedeliverLettersRequest`] in one partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LettersOfPartition {
     /// The topic.
     pub topic: String,
@@ -84,7 +81,6 @@ pub struct LettersOfPartition {
 /// The number of dead letters with each outcome. Equal letters of one page count once.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct LetterCounts {
     /// Their records are available to the group again.
     pub redelivered: u64,

@@ -117,7 +117,6 @@ pub struct LinkSasl {
 /// `POST /admin/v1/links`. In patterns, `*` stands for any text.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct NewLinkRequest {
     /// The link's name.
@@ -169,7 +168,6 @@ pub struct NewLinkRequest {
 /// `PATCH /admin/v1/links/{link}`. What is absent stays as it is.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct UpdateLinkRequest {
     /// Replaces the addresses and all credentials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -283,7 +281,6 @@ pub struct LinkView {
 
 /// `GET /admin/v1/links/{link}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct LinkInfo {
     /// The link.
     pub link: LinkView,
@@ -391,7 +388,6 @@ pub struct PromoteLinkedRequest {
 
 /// The response to a [`PromoteLinkedRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct PromotionReport {
     /// The topics.
     pub topics: Vec<String>,

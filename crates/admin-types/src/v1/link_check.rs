@@ -88,7 +88,6 @@ pub struct LinkComparison {
 
 /// The result of `chronikctl link verify`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-#[non_exhaustive]
 pub struct LinkVerdict {
     /// Whether everything was compared, and nothing differs.
     pub equal: bool,

@@ -58,7 +58,6 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 
 /// `GET /admin/v1/nodes`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct NodeList {
     /// Sorted by id.
     pub nodes: Vec<NodeInfo>,
@@ -66,7 +65,6 @@ pub struct NodeList {
 
 /// A node in the list of nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct NodeInfo {
     /// The node.
     #[serde(flatten)]

@@ -19,7 +19,6 @@ pub const DELETE_OFFSETS: Endpoint<DeleteOffsetsRequest, DeletedOffsets> = Endpo
 /// `POST /admin/v1/groups/{group}/delete-offsets`. The group may have members that read other topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct DeleteOffsetsRequest {
     /// The topic.
     pub topic: String,
@@ -33,7 +32,6 @@ pub struct DeleteOffsetsRequest {
 
 /// The response to a [`DeleteOffsetsRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct DeletedOffsets {
     /// The group.
     pub group: String,
@@ -47,7 +45,6 @@ pub struct DeletedOffsets {
 
 /// The committed offset of one partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct DeletedOffset {
     /// The partition.
     pub partition: i32,

@@ -57,7 +57,6 @@ pub struct CopyOffsetsRequest {
 
 /// The response to a request that resets or copies offsets.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct OffsetsReport {
     /// The group.
     pub group: String,

@@ -43,7 +43,6 @@ pub struct RecoveryRequest {
 
 /// The response to a [`RecoveryRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RecoveryReport {
     /// The partitions that have no majority, by topic and number.
     pub partitions: Vec<PartitionRecovery>,

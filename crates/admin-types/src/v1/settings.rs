@@ -72,7 +72,6 @@ pub struct AlterSettingsRequest {
 
 /// The response to [`AlterSettingsRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct SettingsReport {
     /// The node; absent for all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]

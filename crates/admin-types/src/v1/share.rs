@@ -248,7 +248,6 @@ pub struct RedeliverRequest {
 
 /// The response to a [`RedeliverRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct RedeliveryResult {
     /// The group.
     pub group: String,

@@ -110,7 +110,6 @@ pub struct GroupPause {
 /// `POST /admin/v1/groups/{group}/skip`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SkipRecordsRequest {
     /// The topic; absent, together with `partition`: the partition that the group is stuck on.
     #[serde(default, skip_serializing_if = "Option::is_none")]

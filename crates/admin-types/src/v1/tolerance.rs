@@ -27,7 +27,6 @@ const MAX_LISTED_TOPICS: usize = 20;
 /// `GET /admin/v1/fault-tolerance`: how many more nodes, or racks, can fail in the worst case while the metadata has a
 /// quorum and every partition accepts writes with `acks=all`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct FaultTolerance {
     /// The tolerated loss of nodes. Unknown while the responding node has no metadata leader.
     pub nodes: Option<ToleratedLoss>,
@@ -37,7 +36,6 @@ pub struct FaultTolerance {
 
 /// A figure of [`FaultTolerance`], and its cause.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct ToleratedLoss {
     /// How many can fail.
     pub count: u64,

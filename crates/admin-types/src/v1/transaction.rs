@@ -39,7 +39,6 @@ pub(super) const ACTIONS: &[AuditAction] = &[
 
 /// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct TransactionList {
     /// The oldest first. An id is here twice if its next transaction is open while the last one lacks markers.
     pub transactions: Vec<TransactionView>,

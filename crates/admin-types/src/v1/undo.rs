@@ -38,7 +38,6 @@ pub struct UndoRequest {
 
 /// The response to an [`UndoRequest`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct UndoResult {
     /// The id of the audit entry that is undone.
     pub audit_id: String,

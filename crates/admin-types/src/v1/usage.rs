@@ -28,7 +28,6 @@ pub const KEY_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
 
 /// The last uses of topics, users or API keys on all nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub struct UsageList {
     /// The cluster's time, in milliseconds since 1970.
     pub now_ms: i64,

@@ -115,7 +115,7 @@ pub(crate) async fn require_letters(
     let group = backend.describe_group(group.to_owned()).await?;
     let Some(share) = group.share else { return Ok(()) };
     match &share.dead_letter_topic {
-        Some(topic) if !view.sees_topic(topic) => return Err(denial::hidden_topic(&view)),
+        Some(topic) if !view.sees_topic(topic) => return Err(denial::hidden_topic(&view).into()),
         Some(topic) => require(Operation::Read, ResourceType::Topic, topic)?,
         None => {}
     }

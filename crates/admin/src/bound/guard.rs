@@ -12,13 +12,14 @@ use chronik_acl::ResourceType;
 use chronik_admin_types::v1::{Access, AclRule};
 use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
 
-use super::{AclView, VIEW, denial};
+use super::{AclView, denial};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
 use crate::name::Name;
 use crate::records::RecordRequests;
 use crate::rejected_requests::RejectedRequests;
 use crate::route::ErasedHandler;
+use chronik_node::base::errors::ServiceError;
 
 /// Runs the handler if the caller is unbound, or if the rule admits it.
 pub(crate) async fn run(
@@ -27,7 +28,7 @@ pub(crate) async fn run(
     request: Request,
     backend: Arc<dyn AdminBackend>,
 ) -> Response {
-    let view = match AclView::of(&*backend, request.extensions()) {
+    let view = match crate::bound::view_of(&*backend, request.extensions()) {
         Ok(Some(view)) => view,
         Ok(None) => return handler(request, backend).await,
         Err(denial) => return denial.into_response(),
@@ -37,11 +38,11 @@ pub(crate) async fn run(
     let mut logged = Request::default();
     (*logged.method_mut(), *logged.uri_mut()) = (parts.method.clone(), parts.uri.clone());
     let response = match admit(rule, &view, &mut parts).await {
-        Ok(()) => VIEW.scope(view.clone(), handler(Request::from_parts(parts, body), backend)).await,
+        Ok(()) => view.clone().scope(handler(Request::from_parts(parts, body), backend)).await,
         Err(denial) => denial,
     };
     if let Some(rejected) = rejected.filter(|_| response.status() == StatusCode::FORBIDDEN) {
-        rejected.note(403, Some(view.address), &logged, Some(&view.key_id));
+        rejected.note(403, Some(view.address()), &logged, Some(view.key_id()));
     }
     response
 }
@@ -66,17 +67,17 @@ async fn admit(rule: AclRule, view: &AclView, parts: &mut Parts) -> Result<(), R
         }
         _ => Err(denial::unbound_only(view)),
     };
-    decision.map_err(IntoResponse::into_response)
+    decision.map_err(|denial| ApiError::from(denial).into_response())
 }
 
 /// The audit log has every access to records, including the denied ones.
-fn audit_record_access(parts: &Parts, topic: &str, denial: &ApiError) {
+fn audit_record_access(parts: &Parts, topic: &str, denial: &ServiceError) {
     let action = match parts.extensions.get() {
         Some(Access::ReadRecords) => READ_RECORDS,
         Some(Access::WriteRecords) => WRITE_RECORDS,
         _ => return,
     };
     if let Some(records) = parts.extensions.get::<Arc<RecordRequests>>() {
-        records.log.begin(action, topic, None).fail(denial.code());
+        records.log.begin(action, topic, None).fail(denial.code);
     }
 }

@@ -220,19 +220,19 @@ pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), Api
                 (Subject::Topic { .. }, Some(topic)) => view.require(AlterConfigs, Topic, topic),
                 (Subject::Quota { .. }, _) => view.require_on_cluster(AlterConfigs),
                 (Subject::Acl { .. }, _) => view.require_on_cluster(Alter),
-                _ => Err(denial::unbound_only(&view)),
+                _ => Err(denial::unbound_only(&view).into()),
             }
         }
         ExactChange::Offsets(revision) => {
             view.require(Read, Group, &revision.group)?;
             if revision.topics.iter().any(|it| !view.sees_topic(&it.topic)) {
-                return Err(denial::hidden_topic(&view));
+                return Err(denial::hidden_topic(&view).into());
             }
             revision.topics.iter().try_for_each(|it| view.require(Read, Topic, &it.topic))?;
             let deletes_offsets = revision.offsets().any(|(_, _, before, _)| before.is_none());
             if deletes_offsets { view.require(Delete, Group, &revision.group) } else { Ok(()) }
         }
-        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view)),
+        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view).into()),
     }
 }
 

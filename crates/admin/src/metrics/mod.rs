@@ -2,7 +2,6 @@
 //!
 //! - [`definitions`]: the one table of all families: names, types, labels and meaning.
 //! - [`audience`]: which names a reader sees.
-//! - [`snapshot`]: the values that a node measured.
 //! - [`rendering`]: writes the values of a snapshot as the table says, by means of a [`sheet`].
 //!
 //! Many names are those that existing dashboards and runbooks use.
@@ -13,13 +12,7 @@ mod audience;
 mod definitions;
 mod rendering;
 mod sheet;
-mod snapshot;
 
 pub use audience::{Audience, Total};
 pub use definitions::{FAMILIES, Family, Kind};
 pub use rendering::{metrics_text, render_metrics};
-pub use snapshot::{
-    ArchiveMetrics, DiskActivity, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics,
-    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
-    VolumeMetrics, WalMetrics,
-};

@@ -13,7 +13,9 @@ use prometheus_client::registry::Registry;
 use super::audience::Audience;
 use super::definitions::{self as table, Family};
 use super::sheet::{Histogram, Number, Sheet};
-use super::snapshot::{FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics};
+use chronik_node::base::metrics::{
+    FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics,
+};
 
 /// Renders a snapshot as `OpenMetrics` text on a blocking thread, because thousands of partitions take milliseconds.
 ///

@@ -1,6 +1,5 @@
 //! Routes that change topics, partitions, nodes, consumer groups and transactions, and the fake node's answers to them.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, AlterTopicRequest, ArchivedClusters, ChangedTimeline,
     CreateTopicRequest, DeleteGroupRequest, DeleteTopicRequest, DeletedTopics, DrainAnswer, DrainRequest,
@@ -160,18 +159,19 @@ impl NodeAdmin for FakeNode {
 
 impl GroupAdmin for FakeNode {
     fn list_groups(&self) -> ResponseFuture<GroupList> {
-        let groups = build!(GroupList { groups: vec![group("billing")], missing_nodes: vec![3] });
+        let groups =
+            GroupList { groups: vec![group("billing")], missing_nodes: vec![3], ..GroupList::default() };
         Box::pin(std::future::ready(Ok(groups)))
     }
 
     fn describe_group(&self, name: String) -> ResponseFuture<GroupInfo> {
-        let detail = build!(GroupInfo { protocol: "range".into(), ..GroupInfo::new(group(&name)) });
+        let detail = GroupInfo { protocol: "range".into(), ..GroupInfo::new(group(&name)) };
         self.changes(&name, name != "9", detail)
     }
 
     fn reset_offsets(&self, name: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
         let known = name != "9";
-        self.changes(request, known, build!(OffsetsReport { group: name }))
+        self.changes(request, known, OffsetsReport { group: name, ..OffsetsReport::default() })
     }
 
     fn copy_offsets(&self, name: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {

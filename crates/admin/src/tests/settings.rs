@@ -1,6 +1,5 @@
 //! The routes for node settings.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{AlterSettingsRequest, AuditPage, ChangedValue, LiveSettings, SettingsReport};
 
 use super::*;
@@ -14,7 +13,7 @@ impl SettingsStore for FakeNode {
     fn alter_settings(&self, request: AlterSettingsRequest) -> ResponseFuture<SettingsReport> {
         let changed = |(name, new)| ChangedValue { name, old: Some("1".into()), new };
         let changes = request.settings.clone().into_iter().map(changed).collect();
-        let altered = build!(SettingsReport { changes });
+        let altered = SettingsReport { changes, ..SettingsReport::default() };
         self.changes(request, true, altered)
     }
 }

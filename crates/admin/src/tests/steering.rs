@@ -1,6 +1,5 @@
 //! A backend without groups that can be steered. `tests/cluster/test_steering.py` tests the routes.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, LettersRedelivered,
     OffsetsRedelivered, OffsetsReport, PauseGroupRequest, RedeliverLettersRequest, RedeliverOffsetsRequest,
@@ -21,7 +20,7 @@ impl Steering for FakeNode {
     }
 
     fn skip_records(&self, group: String, _: SkipRecordsRequest) -> ResponseFuture<OffsetsReport> {
-        Box::pin(ready(Ok(build!(OffsetsReport { group }))))
+        Box::pin(ready(Ok(OffsetsReport { group, ..OffsetsReport::default() })))
     }
 
     fn discarded_records(
@@ -34,7 +33,7 @@ impl Steering for FakeNode {
     }
 
     fn redeliver(&self, group: String, _: RedeliverRequest) -> ResponseFuture<RedeliveryResult> {
-        Box::pin(ready(Ok(build!(RedeliveryResult { group }))))
+        Box::pin(ready(Ok(RedeliveryResult { group, ..RedeliveryResult::default() })))
     }
 
     fn redeliver_offsets(&self, _: String, _: RedeliverOffsetsRequest) -> ResponseFuture<OffsetsRedelivered> {
@@ -55,6 +54,6 @@ impl Steering for FakeNode {
     }
 
     fn reset_live_offsets(&self, group: String, _: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
-        Box::pin(ready(Ok(build!(OffsetsReport { group }))))
+        Box::pin(ready(Ok(OffsetsReport { group, ..OffsetsReport::default() })))
     }
 }

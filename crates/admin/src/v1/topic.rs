@@ -16,7 +16,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::auth::allow_new_name;
 use crate::body::{RequestBody, read};
-use crate::bound::{self, previews, topics};
+use crate::bound::{self, topics};
 use crate::caller::Principal;
 use crate::route::{Backend, Route};
 
@@ -171,7 +171,7 @@ async fn undelete(
 
 async fn clients(State(backend): Backend, Path(topic): Path<String>) -> Result<Json<TopicClients>, ApiError> {
     let mut response = backend.topic_clients(topic).await?;
-    previews::clients(&mut response.clients);
+    chronik_operations::changes::visible::clients(&mut response.clients);
     Ok(Json(response))
 }
 

@@ -18,7 +18,7 @@ use chronik_admin_types::v1::{
 use chronik_admin_types::v1::{AcknowledgeTransactionsRequest, AcknowledgedTransactions};
 use chronik_admin_types::v1::{CopyOffsetsRequest, TrimTopicAnswer, TrimTopicRequest};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffsets};
-use chronik_common::admin::{
+use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
 };
@@ -26,13 +26,14 @@ use futures::future::BoxFuture;
 
 use super::problem::{problem, respond};
 use crate::Node;
-use crate::maintenance::erasure::request as erasure;
 use chronik_admin::{
-    AdminBackend, BackupAdmin, FirstKey, GroupAdmin, MetricsSnapshot, Neighbours, NodeAdmin, Observe,
-    PartitionAdmin, ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,
+    AdminBackend, BackupAdmin, FirstKey, GroupAdmin, Neighbours, NodeAdmin, Observe, PartitionAdmin,
+    ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,
 };
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_history::{ExactChange, Page, Recalled, Wanted};
+use chronik_maintenance::erasure::request as erasure;
+use chronik_node::base::metrics::MetricsSnapshot;
 use chronik_status::ClusterSnapshot;
 
 impl TopicAdmin for Node {
@@ -139,7 +140,7 @@ impl BackupAdmin for Node {
     fn restore(
         &self,
         request: RestoreRequest,
-        by: chronik_admin::Requester,
+        by: chronik_node::base::caller::Requester,
     ) -> ResponseFuture<RestoreResult> {
         respond(&self.archive, async move |archive| archive.restore(request, by).await)
     }

@@ -4,7 +4,7 @@ use chronik_admin::{DependantLookup, ResponseFuture};
 use chronik_admin_types::v1::{DependantList, DependantsRequest};
 
 use crate::Node;
-use crate::changes::dependants::CALLER;
+use chronik_operations::changes::dependants::CALLER;
 
 impl DependantLookup for Node {
     fn dependants(&self, request: DependantsRequest) -> ResponseFuture<DependantList> {

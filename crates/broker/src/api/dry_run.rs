@@ -12,8 +12,8 @@ use super::access::quotas::quota_changes;
 use super::access::users::{credentials, hashed};
 use super::problem::problem;
 use crate::Node;
-use crate::base::errors::ServiceError;
-use crate::data::access::acls::check_new;
+use chronik_node::base::errors::ServiceError;
+use chronik_node::data::access::acls::check_new;
 
 impl DryRun for Node {
     fn validate(&self, proposal: Proposal) -> ResponseFuture<()> {

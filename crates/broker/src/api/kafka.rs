@@ -16,10 +16,6 @@ use kafka_protocol::messages::{
 use uuid::Uuid;
 
 use crate::Node;
-use crate::base::audit::Audit;
-use crate::base::errors::failure;
-use crate::coordinators::state_topic::StateTopic;
-use crate::data::records::{FetchWatch, Pipeline};
 use chronik_coordinator::GroupRequest;
 use chronik_history::Subject;
 use chronik_kafka::backend::{
@@ -30,6 +26,10 @@ use chronik_kafka::backend::{
 };
 use chronik_kafka::telemetry::Subscriptions;
 use chronik_kafka::{AuditCounter, Clients};
+use chronik_node::base::audit::Audit;
+use chronik_node::base::errors::failure;
+use chronik_node::coordinators::state_topic::StateTopic;
+use chronik_node::data::records::{FetchWatch, Pipeline};
 
 impl Backend for Node {
     type Watch = FetchWatch;

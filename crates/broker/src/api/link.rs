@@ -46,7 +46,9 @@ impl Linking for Node {
 
     fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment> {
         let (links, topics) = (self.links.clone(), self.topic_changes.clone());
-        Box::pin(async move { links.reattach(&topics, &name, request).await.map_err(problem) })
+        Box::pin(async move {
+            chronik_operations::reattach::reattach(&links, &topics, &name, request).await.map_err(problem)
+        })
     }
 
     fn delete_link(&self, name: String, request: ChangeLinkRequest) -> ResponseFuture<LinkAnswer> {

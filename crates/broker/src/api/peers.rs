@@ -6,21 +6,21 @@ use chronik_cluster::read_index::ReadIndex;
 
 use super::admin::AdminRequest;
 use crate::Node;
-use crate::archive::Archive;
-use crate::base::context::Context;
-use crate::changes::topic_changes::TopicChanges;
-use crate::changes::undo::Undo;
-use crate::coordinators::groups::ConsumerGroups;
-use crate::coordinators::share_partitions::SharePartitions;
-use crate::coordinators::transactions::Transactions;
-use crate::data::history::History;
-use crate::data::record_access::RecordAccess;
-use crate::data::records::Records;
-use crate::data::usage::Usage;
-use crate::link::Links;
-use crate::maintenance::Maintenance;
-use crate::placement::Placement;
-use crate::status::StatusService;
+use chronik_backup::Archive;
+use chronik_links::Links;
+use chronik_maintenance::Maintenance;
+use chronik_node::base::context::Context;
+use chronik_node::coordinators::groups::ConsumerGroups;
+use chronik_node::coordinators::share_partitions::SharePartitions;
+use chronik_node::coordinators::transactions::Transactions;
+use chronik_node::data::history::History;
+use chronik_node::data::record_access::RecordAccess;
+use chronik_node::data::records::Records;
+use chronik_node::data::usage::Usage;
+use chronik_operations::changes::topic_changes::TopicChanges;
+use chronik_operations::changes::undo::Undo;
+use chronik_operations::placement::Placement;
+use chronik_operations::status::StatusService;
 
 /// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
 /// of the admin API.

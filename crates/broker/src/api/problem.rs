@@ -1,9 +1,8 @@
-//! Maps the errors of the services to the HTTP problems of the admin API.
+//! Runs the admin API's requests on the services.
 
 use chronik_admin::ResponseFuture;
-use chronik_common::admin::Problem;
-
-use crate::base::errors::{ErrorKind, ServiceError};
+pub(super) use chronik_admin::problem;
+use chronik_node::base::errors::ServiceError;
 
 /// Runs a request on a service, and maps its error.
 pub(super) fn respond<S: Clone, T, E: Into<ServiceError>, F>(
@@ -15,81 +14,4 @@ where
 {
     let response = request(service.clone());
     Box::pin(async move { response.await.map_err(problem) })
-}
-
-/// The admin API's response to an error.
-pub(super) fn problem(error: impl Into<ServiceError>) -> Problem {
-    let ServiceError { kind, code, title, message, remedy } = error.into();
-    let (status, default_title) = match kind {
-        ErrorKind::Forbidden => (403, "Forbidden"),
-        ErrorKind::NotFound => (404, "Not found"),
-        ErrorKind::Conflict => (409, "Conflict"),
-        ErrorKind::Stale => (412, "Precondition failed"),
-        ErrorKind::Invalid => (422, "Unprocessable"),
-        ErrorKind::Internal => (500, "Internal"),
-        ErrorKind::Unavailable => (503, "Unavailable now"),
-        ErrorKind::TimedOut => (504, "Timed out"),
-    };
-    Problem::new(status, code, title.unwrap_or(default_title), message, remedy)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use kafka_protocol::error::ResponseError;
-
-    use super::*;
-    use crate::base::errors::failure;
-    use chronik_cluster::ProposalError;
-    use chronik_metadata::MetadataError;
-
-    #[test]
-    fn each_kind_has_a_status_and_a_default_title() {
-        for (kind, status, title) in [
-            (ErrorKind::Forbidden, 403, "Forbidden"),
-            (ErrorKind::NotFound, 404, "Not found"),
-            (ErrorKind::Conflict, 409, "Conflict"),
-            (ErrorKind::Stale, 412, "Precondition failed"),
-            (ErrorKind::Invalid, 422, "Unprocessable"),
-            (ErrorKind::Internal, 500, "Internal"),
-            (ErrorKind::Unavailable, 503, "Unavailable now"),
-            (ErrorKind::TimedOut, 504, "Timed out"),
-        ] {
-            let error = ServiceError::new(kind, "code", "message", "remedy");
-            assert_eq!(problem(error.clone()), Problem::new(status, "code", title, "message", "remedy"));
-            assert_eq!(problem(error.with_title("Title")).title, "Title");
-        }
-    }
-
-    #[test]
-    fn each_api_reports_a_metadata_error_in_its_own_codes() {
-        let reason = || "why".to_owned();
-        for (rejected, status, code, kafka) in [
-            (MetadataError::TopicExists { name: reason() }, 409, "topic_exists", 36),
-            (MetadataError::UnknownTopicName { name: reason() }, 404, "unknown_topic", 3),
-            (MetadataError::InvalidPartitions { reason: reason() }, 422, "invalid_partitions", 37),
-            (
-                MetadataError::InvalidReplicationFactor { reason: reason() },
-                422,
-                "invalid_replication_factor",
-                38,
-            ),
-            (MetadataError::LimitReached { reason: reason() }, 409, "limit_reached", 44),
-            (MetadataError::InternalTopic { reason: reason() }, 409, "internal_topic", 17),
-            (MetadataError::InternalTopicSetting { reason: reason() }, 409, "internal_topic", 44),
-            (MetadataError::InvalidRequest { reason: reason() }, 422, "invalid_request", 42),
-        ] {
-            let problem = problem(rejected.clone());
-            assert_eq!((problem.status, problem.code.as_str()), (status, code));
-            assert_eq!(failure(rejected.into()).error.code(), kafka);
-        }
-        let timeout = Duration::from_secs(1);
-        for (error, status, kafka) in [
-            (ProposalError::NoLeader(timeout), 503, ResponseError::NotController),
-            (ProposalError::TimedOut(timeout), 504, ResponseError::RequestTimedOut),
-        ] {
-            assert_eq!((problem(error.clone()).status, failure(error).error), (status, kafka));
-        }
-    }
 }

@@ -1,12 +1,11 @@
 //! Node settings, as the admin API changes them.
 
 use chronik_admin::{ResponseFuture, SettingsStore};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{AlterSettingsRequest, LiveSettings, SettingsReport};
 
 use super::problem::problem;
 use crate::Node;
-use crate::changes::node_settings;
+use chronik_operations::changes::node_settings;
 
 impl SettingsStore for Node {
     fn live_settings(&self) -> LiveSettings {
@@ -23,7 +22,7 @@ impl SettingsStore for Node {
             } else {
                 None
             };
-            Ok(build!(SettingsReport { effect, ..altered }))
+            Ok(SettingsReport { effect, ..altered })
         })
     }
 }

@@ -6,11 +6,11 @@ use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use crate::Node;
-use crate::coordinators::share_partitions::SharePartitions;
-use crate::data::group_config;
 use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::{Identity, ShareGroupApi, SharePosition, ShareSettings};
 use chronik_metadata::SHARE_GROUPS_LEVEL;
+use chronik_node::coordinators::share_partitions::SharePartitions;
+use chronik_node::data::group_config;
 
 impl ShareGroupApi for Node {
     fn has_share_groups(&self) -> bool {

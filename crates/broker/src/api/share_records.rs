@@ -9,9 +9,6 @@ use tracing::warn;
 use uuid::Uuid;
 
 use crate::Node;
-use crate::base::context::Context;
-use crate::coordinators::share_partitions::{ForwardedAcknowledgements, SharePartitions, error_code};
-use crate::data::group_config::{auto_offset, share_policy};
 use chronik_kafka::backend::{
     AcknowledgeType, Acknowledgement, AcquireRequest, AcquiredRange, Acquisition, Confirmation, Failure,
     LeaderHint, ShareApi, ShareFailure, ShareMember, ShareSettings, TopicInfo, Watch,
@@ -19,6 +16,9 @@ use chronik_kafka::backend::{
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Action, Demand};
 use chronik_metadata::SHARE_GROUPS_LEVEL;
+use chronik_node::base::context::Context;
+use chronik_node::coordinators::share_partitions::{ForwardedAcknowledgements, SharePartitions, error_code};
+use chronik_node::data::group_config::{auto_offset, share_policy};
 use chronik_partition::{LivePartition, ShareError, ShareFetch, ShareWaiting, Waiter};
 use chronik_raft::GroupId;
 

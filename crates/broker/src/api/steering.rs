@@ -1,15 +1,16 @@
 //! The admin API's changes to running groups.
 
-use chronik_admin::{Requester, ResponseFuture, Steering};
+use chronik_admin::{ResponseFuture, Steering};
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, LettersRedelivered,
     OffsetsRedelivered, OffsetsReport, PauseGroupRequest, RedeliverLettersRequest, RedeliverOffsetsRequest,
     RedeliverRequest, RedeliveryResult, ResetOffsetsRequest, SkipRecordsRequest,
 };
+use chronik_node::base::caller::Requester;
 
 use super::problem::{problem, respond};
 use crate::Node;
-use crate::base::errors::{ErrorKind, ServiceError};
+use chronik_node::base::errors::{ErrorKind, ServiceError};
 
 /// Rejects a key that may not read dead letters or, if it `writes`, republish them.
 fn check_record_rights(by: &Requester, writes: bool) -> Result<(), ServiceError> {

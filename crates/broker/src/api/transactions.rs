@@ -5,7 +5,6 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use crate::Node;
-use crate::data::transaction_registrar::Writer;
 use chronik_coordinator::transactions::{Partitions, Transaction};
 use chronik_kafka::backend::{
     Addition, Client, GroupApi, Identity, InTransaction, ProducerIdentity, ProducerInfo, TransactionApi,
@@ -13,6 +12,7 @@ use chronik_kafka::backend::{
 };
 use chronik_log::{Outcome, ProducerEpoch};
 use chronik_metadata::CONSUMER_OFFSETS;
+use chronik_node::data::transaction_registrar::Writer;
 use chronik_partition::ActiveProducer;
 
 impl TransactionApi for Node {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use chronik_admin::is_issued;
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
 use chronik_metadata::AdminKey;
 use chronik_util::blocking;
 use chronik_wal::disk::Disk;
@@ -12,9 +12,9 @@ use uuid::Uuid;
 
 use super::StartError;
 use crate::api::has_generated_form;
-use crate::base::context::Context;
-use crate::base::last_lines::SECRET;
-use crate::base::tasks::Task;
+use chronik_node::base::context::Context;
+use chronik_node::base::last_lines::SECRET;
+use chronik_node::base::tasks::Task;
 
 const ADMIN_KEY_FILE: &str = "admin.key";
 

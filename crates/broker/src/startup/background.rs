@@ -11,17 +11,17 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::watchers::{follow_leadership, follow_metadata};
-use crate::base::audit::COUNTING_INTERVAL;
-use crate::base::context::Context;
-use crate::base::tasks::Task;
-use crate::coordinators::groups::{ConsumerGroups, GroupWatcher, UNATTENDED_POLL_INTERVAL};
-use crate::coordinators::share_partitions::SharePartitions;
-use crate::coordinators::{dead_letters, transactions};
-use crate::data::group_config::{share_policy, share_settings};
-use crate::data::history;
-use crate::data::topics::producer_ids;
 use crate::node::Node;
-use crate::placement::Placement;
+use chronik_node::base::audit::COUNTING_INTERVAL;
+use chronik_node::base::context::Context;
+use chronik_node::base::tasks::Task;
+use chronik_node::coordinators::groups::{ConsumerGroups, GroupWatcher, UNATTENDED_POLL_INTERVAL};
+use chronik_node::coordinators::share_partitions::SharePartitions;
+use chronik_node::coordinators::{dead_letters, transactions};
+use chronik_node::data::group_config::{share_policy, share_settings};
+use chronik_node::data::history;
+use chronik_node::data::topics::producer_ids;
+use chronik_operations::placement::Placement;
 
 /// `serving` is the runtime that serves clients.
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {

@@ -15,8 +15,8 @@ use chronik_util::retry::Backoff;
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use crate::base::context::Context;
-use crate::placement::Placement;
+use chronik_node::base::context::Context;
+use chronik_operations::placement::Placement;
 
 /// How far a replica may lag and still count as caught up. Producers wait that long if its leader then needs it.
 pub(super) const MAX_LAG: Duration = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! Reads the clocks of all nodes every second, and sets this node's [time](chronik_common::clock) to the one that
+//! Reads the clocks of all nodes every second, and sets this node's [time](chronik_util::clock) to the one that
 //! a majority [supports](chronik_cluster::agreed_time). Keeps the [lower bound](chronik_cluster::time_bound) of that
 //! time on disk.
 //!
@@ -13,12 +13,12 @@ use chronik_cluster::agreed_time::{Reading, agree};
 use chronik_cluster::calls::{Handlers, JsonCall, Method};
 use chronik_cluster::identity::DataDir;
 use chronik_cluster::time_bound::TimeBound;
-use chronik_common::blocking;
-use chronik_common::clock::{self, Bounds, TOLERANCE_MS, monotonic_ms, system_ms};
-use chronik_common::config::settings;
+use chronik_config::settings;
 use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId};
 use chronik_raft::METADATA_GROUP;
 use chronik_status::ClocksBehindReport;
+use chronik_util::blocking;
+use chronik_util::clock::{self, Bounds, TOLERANCE_MS, monotonic_ms, system_ms};
 use chronik_util::retry::Backoff;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -28,9 +28,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
-use crate::base::context::Context;
-use crate::base::report_call::reported_clock_ms;
-use crate::base::tasks::{RETRY_INTERVAL, Task};
+use chronik_node::base::context::Context;
+use chronik_node::base::report_call::reported_clock_ms;
+use chronik_node::base::tasks::{RETRY_INTERVAL, Task};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use chronik_common::HostPort;
+use chronik_util::HostPort;
 
 use chronik_cluster::identity::IdentityError;
 use chronik_cluster::joining::JoinError;

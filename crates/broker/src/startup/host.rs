@@ -14,11 +14,11 @@ use rand::{RngExt, SeedableRng};
 use uuid::{Builder, Uuid};
 
 use super::StartError;
-use crate::base::context::NewId;
-use crate::base::host_name::HostName;
-use crate::base::resources::Resources;
 use chronik_archive::Store;
 use chronik_cluster::discovery::{Resolver, system_resolver};
+use chronik_node::base::context::NewId;
+use chronik_node::base::host_name::HostName;
+use chronik_node::base::resources::Resources;
 use chronik_raft::Runtimes;
 use chronik_raft::transport::PeerNetwork;
 use chronik_wal::disk::MemoryDisk;
@@ -102,7 +102,7 @@ impl Host {
     /// runtime. Random numbers follow from `seed`, which must differ between nodes that talk to each other.
     ///
     /// The ports still come from the real machine, unless there are other `network`. So do the date, and the threads for disk
-    /// look-ups and long computations, unless [`chronik_common::clock::simulate`] was called on this thread.
+    /// look-ups and long computations, unless [`chronik_util::clock::simulate`] was called on this thread.
     ///
     /// # Panics
     /// There is no current runtime.

@@ -4,8 +4,8 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use chronik_common::HostPort;
-use chronik_common::config::{ALL_INTERFACES, Formation, NodeConfig};
+use chronik_config::{ALL_INTERFACES, Formation, NodeConfig};
+use chronik_util::HostPort;
 use tokio::net::{TcpListener, TcpSocket, lookup_host};
 use tokio::runtime::Handle;
 use tracing::warn;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use crate::base::tasks::Tasks;
-use chronik_common::config::{Formation, NodeConfig};
-use chronik_common::{HostPort, VersionRange};
+use chronik_config::{Formation, NodeConfig};
+use chronik_node::base::tasks::Tasks;
+use chronik_util::{HostPort, VersionRange};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use tokio::runtime::Handle;

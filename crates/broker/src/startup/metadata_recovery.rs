@@ -20,8 +20,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::base::resources::Resources;
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
+use chronik_node::base::resources::Resources;
 use futures::future::LocalBoxFuture;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;

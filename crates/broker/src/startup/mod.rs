@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_common::config::{KafkaListener, NodeConfig, settings};
+use chronik_config::{KafkaListener, NodeConfig, settings};
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -42,13 +42,8 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::{error, info, warn};
 
 use crate::api::peers;
-use crate::base::context::Context;
-use crate::base::last_lines::LastLines;
-use crate::base::partitions::Partitions;
-use crate::base::ports::Ports;
-use crate::base::tasks::Tasks;
 use crate::node::Node;
-use chronik_admin::{AdminPort, Api, Readiness};
+use chronik_admin::{AdminPort, Api};
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
@@ -56,6 +51,13 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::retirement::retirement;
 use chronik_cluster::voters::VoterSelector;
 use chronik_kafka::Listener;
+use chronik_node::base::context::Context;
+use chronik_node::base::last_lines::LastLines;
+use chronik_node::base::partitions::Partitions;
+use chronik_node::base::ports::Ports;
+use chronik_node::base::readiness::Readiness;
+use chronik_node::base::tasks::Tasks;
+use chronik_operations::Services;
 use chronik_raft::transport::Positions;
 use chronik_raft::{Group, Runtimes};
 use chronik_status::views::starting::Stage;
@@ -213,7 +215,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     });
     let read_index = ReadIndex::new(metadata.clone(), groups.clone(), caller.clone());
     let context = Context {
-        deleted_ranges: crate::base::deleted_ranges::DeletedRanges::default(),
+        deleted_ranges: chronik_node::base::deleted_ranges::DeletedRanges::default(),
         config: live_config.at_start().clone(),
         live_config,
         metadata,
@@ -233,7 +235,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         has_unrecorded_fence: false.into(),
         resources,
     };
-    let node = Node::new(context, ports, last_lines, keeps_state_files, store, dialer);
+    let node = Node(Services::new(context, ports, last_lines, keeps_state_files, store, dialer));
     clocks::start(node.context.clone(), data_dir, &handlers).await;
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
@@ -281,7 +283,7 @@ async fn serve_probes(
     let port = config.get(&settings::PROBE_PORT);
     let Some(admin) = config.bind.admin.first().filter(|_| port != 0) else { return Ok(None) };
     let listener = bind(&admin.with_port(port), "probes").await?;
-    let serving = readiness.clone().serve(listener);
+    let serving = chronik_admin::serve_probes(readiness.clone(), listener);
     Ok(Some(AbortOnDropHandle::new(tokio::spawn(async move {
         let _essential = chronik_util::panics::Essential("probe listener");
         serving.await;

@@ -17,9 +17,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
-use crate::base::context::Context;
-use crate::base::tasks::Task;
 use crate::node::Node;
+use chronik_node::base::context::Context;
+use chronik_node::base::tasks::Task;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::config::{DnsName, Formation, KafkaListener, NodeConfig, TlsFiles};
+use chronik_config::{DnsName, Formation, KafkaListener, NodeConfig, TlsFiles};
 
 use super::StartError;
 use chronik_tls::{NodeTls, Tls};

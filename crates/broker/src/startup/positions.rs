@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use chronik_cluster::identity::{DataDir, Identity};
-use chronik_common::blocking;
 use chronik_raft::transport::Positions;
+use chronik_util::blocking;
 use chronik_wal::Wal;
 use tokio_util::sync::CancellationToken;
 use tracing::error;
 
 use super::StartError;
-use crate::base::tasks::Task;
+use chronik_node::base::tasks::Task;
 
 /// A node that is killed forgets the positions of at most this long.
 const STORE_INTERVAL: Duration = Duration::from_secs(1);

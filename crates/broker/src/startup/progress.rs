@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{FirstKey, Readiness, StartingNode, StoredKey};
+use chronik_admin::{FirstKey, StartingNode, StoredKey};
 use chronik_cluster::MetadataLog;
 use chronik_cluster::joining::JoiningNode;
 use chronik_cluster::wait_reasons::WaitReasons;
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
 use chronik_metadata::{AdminKey, BrokerId, MetadataImage};
+use chronik_node::base::readiness::Readiness;
 use chronik_raft::METADATA_GROUP;
 use chronik_raft::transport::hello::Announced;
 use chronik_status::views::starting::{NodeState, Stage, Start};

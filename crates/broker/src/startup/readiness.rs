@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::Readiness;
 use chronik_metadata::BrokerId;
+use chronik_node::base::readiness::Readiness;
 use chronik_raft::liveness::Impairment;
 use chronik_util::retry::Backoff;
 use chronik_wal::DiskSpaceLevel;
@@ -15,9 +15,9 @@ use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
 
 use super::catch_up::{CatchUp, MAX_LAG};
-use crate::base::context::Context;
-use crate::base::tasks::Task;
-use crate::placement::Placement;
+use chronik_node::base::context::Context;
+use chronik_node::base::tasks::Task;
+use chronik_operations::placement::Placement;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::HostPort;
-use chronik_common::config::{NodeConfig, settings};
+use chronik_config::{NodeConfig, settings};
+use chronik_util::HostPort;
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
 use tracing::warn;
@@ -15,8 +15,6 @@ use uuid::Uuid;
 
 use super::admin_key::keep_admin_key;
 use super::{Host, StartError, known_levels};
-use crate::base::context::Context;
-use crate::base::tasks::Task;
 use chronik_cluster::address_book::peer_address;
 use chronik_cluster::discovery::Discovery;
 use chronik_cluster::identity::Identity;
@@ -27,6 +25,8 @@ use chronik_cluster::{MetadataLog, ProposalError};
 use chronik_metadata::{
     ACCESS_LEVEL, AdminKey, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing,
 };
+use chronik_node::base::context::Context;
+use chronik_node::base::tasks::Task;
 use chronik_raft::transport::{Dialer, Peers, Positions};
 use chronik_wal::disk::Disk;
 

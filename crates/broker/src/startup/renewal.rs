@@ -5,7 +5,7 @@
 //! | 1. The WAL finds the loss, or a peer proves it ([`positions`](super::positions)) | A peer's proof, in this node's WAL. Otherwise nothing changes, so a missing file can be put back |
 //! | 2. The node starts no group, and requests a new incarnation | The incarnation, on the metadata's quorum |
 //! | 3. It stores the incarnation, removes its metadata log and clears the loss | The same, here |
-//! | 4. It keeps the logs of its partitions until [`repair`](crate::maintenance) has verified their leaders' | |
+//! | 4. It keeps the logs of its partitions until [`repair`](chronik_maintenance) has verified their leaders' | |
 //!
 //! A node that crashes before step 3 is complete begins again with step 2.
 //!
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use chronik_cluster::identity::Identity;
 use chronik_cluster::joining::{Entry, JoiningNode};
-use chronik_common::config::{NodeConfig, settings};
+use chronik_config::{NodeConfig, settings};
 use chronik_metadata::{MetadataImage, Renewal};
 use chronik_raft::transport::hello::Announced;
 use chronik_raft::{METADATA_GROUP, decode_checkpoint, wire};

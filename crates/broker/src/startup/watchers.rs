@@ -6,10 +6,10 @@ use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 use super::Node;
-use crate::base::tasks::Task;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::address_book::{AddressBook, peer_address};
 use chronik_metadata::{BrokerId, MetadataImage};
+use chronik_node::base::tasks::Task;
 use chronik_raft::transport::Peers;
 
 /// Keeps partitions, cached topics and consumer groups up to date with the metadata. Also starts failed replicas again.

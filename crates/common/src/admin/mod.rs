@@ -16,7 +16,7 @@ pub use chronik_admin_types::{
     ADMIN_KEY_FILE, API_KEY_HEADER, AddNodeAnswer, AddNodeRequest, BlockedOn, CancelRequest, Envelope,
     Health, Member, Members, Membership, NodeState, NodeStatus, OperationKind, OperationState, OperationView,
     Operations, PROBLEM_JSON, PartitionStatus, PinnedBy, PlannedMove, Problem, Reason, RebalanceRequest,
-    RemoveNodeRequest, Role, Status, StorageFile, StorageFileKind, StorageReport, build, units,
+    RemoveNodeRequest, Role, Status, StorageFile, StorageFileKind, StorageReport, units,
 };
 pub(crate) use client::innermost;
 pub use client::{

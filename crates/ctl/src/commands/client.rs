@@ -215,28 +215,26 @@ fn table(list: &ConnectionList, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     #[test]
     fn the_client_list_escapes_names_and_says_what_is_missing() {
-        let connection = |client_id: &str, software: &str| {
-            build!(ConnectionInfo {
-                node_id: 1,
-                listener: "default".into(),
-                address: "10.0.3.17:51234".into(),
-                principal: Some("User:billing".into()),
-                client_id: Some(client_id.into()),
-                software_name: Some(software.into()),
-                software_version: Some("2.6.1".into()),
-                age_ms: 7_500_000,
-                idle_ms: 1200,
-                requests: 120_345,
-                bytes_in: 5 << 30,
-                bytes_out: 3 << 20,
-            })
+        let connection = |client_id: &str, software: &str| ConnectionInfo {
+            node_id: 1,
+            listener: "default".into(),
+            address: "10.0.3.17:51234".into(),
+            principal: Some("User:billing".into()),
+            client_id: Some(client_id.into()),
+            software_name: Some(software.into()),
+            software_version: Some("2.6.1".into()),
+            age_ms: 7_500_000,
+            idle_ms: 1200,
+            requests: 120_345,
+            bytes_in: 5 << 30,
+            bytes_out: 3 << 20,
+            ..ConnectionInfo::default()
         };
         let connections = [
             connection("billing-1", "librdkafka"),
@@ -244,7 +242,7 @@ mod tests {
             connection(&"x".repeat(60), "kafka-python"),
         ];
         let connections = connections.into();
-        let list = build!(ConnectionList { connections, total: 1200, missing_nodes: vec![3] });
+        let list = ConnectionList { connections, total: 1200, missing_nodes: vec![3] };
         let shown = at_each_width(|width| table(&list, width));
         assert!(!shown.contains(['\x1b', '\x07']));
         insta::assert_snapshot!("client_list", shown);

@@ -208,7 +208,6 @@ fn table(events: &EventPage, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use chronik_admin_types::v1::EventKind;
 
     use super::*;
@@ -227,7 +226,7 @@ mod tests {
 
     #[test]
     fn the_table_shows_when_what_and_where() {
-        let events = build!(EventPage { events: vec![event(1), event(2)], position: None });
+        let events = EventPage { events: vec![event(1), event(2)], position: None, ..EventPage::default() };
         insta::assert_snapshot!("events", at_each_width(|width| table(&events, width)));
         insta::assert_snapshot!("event_line", line(&event(1), Output::Table).unwrap());
         insta::assert_snapshot!("event_json", line(&event(1), Output::Json).unwrap());

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_KEYS, NewKeyRequest, RevokeKeyRequest, Right, Role,
 };
@@ -249,13 +248,13 @@ impl CreateArgs {
         let effect = format!("create a key of role {}{bound}", role_and_rights(role, &allow));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let expires_in_ms = self.expires_in.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let request = build!(NewKeyRequest {
+        let request = NewKeyRequest {
             allow,
             expires_in_ms,
             principal: self.principal,
             reason: self.change.intent.reason,
             ..NewKeyRequest::new(self.name, role)
-        });
+        };
         let warning = unknown_principal(&client, request.principal.as_deref()).await;
         let report = if self.change.dry_run {
             validate(&client, &self.common, &effect, Proposal::NewKey(&request)).await?
@@ -403,7 +402,7 @@ mod tests {
         }))
         .unwrap();
         let listed = serde_json::from_value(serde_json::json!(new)).unwrap();
-        let keys = [build!(KeyInfo { expires_at_ms: Some(1_000), ..listed })];
+        let keys = [KeyInfo { expires_at_ms: Some(1_000), ..listed }];
         insta::assert_snapshot!(
             "key_list",
             at_each_width(|width| table(&keys, &LastUses::default(), Sort::Id, width))

@@ -238,7 +238,6 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use chronik_admin_types::v1::{RestoreProgress, RestoredTopic};
 
     use super::*;
@@ -261,7 +260,7 @@ mod tests {
                 stopped: Vec::from_iter(stopped.map(stop)),
                 ..BackupStatus::default()
             };
-            let mut restored = build!(RestoreResult { topics: vec![topic.clone()] });
+            let mut restored = RestoreResult { topics: vec![topic.clone()], ..RestoreResult::default() };
             (progress(&status, &["a".into()], &mut restored).is_some(), restored.is_complete())
         };
         assert_eq!(outcome(&["a", "b"], Some("b")), (true, true));
@@ -278,7 +277,7 @@ mod tests {
             missing,
             obstacle: obstacle.map(ToOwned::to_owned),
         };
-        let restored = build!(RestoreResult {
+        let restored = RestoreResult {
             cluster: "28ec53d931a948c58c8cff9c2c402d97".into(),
             topics: vec![
                 topic("orders", 6_060_051, 0, None),
@@ -288,7 +287,8 @@ mod tests {
             users: 1,
             acls: 7,
             quotas: 0,
-        });
+            ..RestoreResult::default()
+        };
         insta::assert_snapshot!(
             "restored",
             at_each_width(|width| render_restored(&restored, &RestoreRequest::default(), width))

@@ -309,7 +309,6 @@ fn rows(transactions: &[TransactionView], now_ms: i64, width: Option<u16>) -> St
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use chronik_admin_types::v1::{TransactionPartition, TransactionState};
 
     use super::*;
@@ -333,7 +332,8 @@ mod tests {
             one("checkout-1", TransactionState::Open, Some(0), 6),
             one("two\nlines", TransactionState::Committing, None, 1),
         ];
-        let found = build!(TransactionList { transactions, missing_partitions: vec![3, 7] });
+        let found =
+            TransactionList { transactions, missing_partitions: vec![3, 7], ..TransactionList::default() };
         insta::assert_snapshot!("transactions", at_each_width(|width| list(&found, None, 372_000, width)));
     }
 

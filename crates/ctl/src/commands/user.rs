@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, DependantsRequest, NewPassword, SetPasswordRequest, USER_USAGE,
     UserView,
@@ -240,7 +239,9 @@ impl PasswordArgs {
         let effect = format!("change the password of {}", self.given.name);
         let keeps_current = self.keep_old.is_some_and(|time| !time.is_zero());
         let set_passwords = BTreeMap::from([(self.given.name.clone(), keeps_current)]);
-        let affected = dependants::find(&client, &build!(DependantsRequest { set_passwords })).await;
+        let affected =
+            dependants::find(&client, &DependantsRequest { set_passwords, ..DependantsRequest::default() })
+                .await;
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         let password = self.given.password()?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
@@ -309,8 +310,11 @@ impl DeleteArgs {
             None => "\nIts ACLs and quotas stay, but the node did not list them.\n".to_owned(),
         };
         let preview = async || remaining(UserRules::fetch(&client, name).await.ok().as_ref(), width());
-        let affected =
-            dependants::find(&client, &build!(DependantsRequest { delete_users: vec![name.clone()] })).await;
+        let affected = dependants::find(
+            &client,
+            &DependantsRequest { delete_users: vec![name.clone()], ..DependantsRequest::default() },
+        )
+        .await;
         let request = DeleteUserRequest { reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             let proposal = Proposal::DeleteUser(name, &request);

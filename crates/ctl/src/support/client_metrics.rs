@@ -69,23 +69,21 @@ fn table(kind: &str, figures: &[Figure], connections: &[ConnectionInfo], width: 
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
 
     #[test]
     fn producers_and_consumers_have_their_own_columns() {
-        let client = |id: &str, values: &[(&str, f64)]| {
-            build!(ConnectionInfo {
-                client_id: Some(id.into()),
-                address: "10.0.3.17:51234".into(),
-                metrics: Some(ClientMetrics {
-                    age_ms: 4_000,
-                    group: None,
-                    values: values.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
-                }),
-            })
+        let client = |id: &str, values: &[(&str, f64)]| ConnectionInfo {
+            client_id: Some(id.into()),
+            address: "10.0.3.17:51234".into(),
+            metrics: Some(ClientMetrics {
+                age_ms: 4_000,
+                group: None,
+                values: values.iter().map(|(name, value)| ((*name).to_owned(), *value)).collect(),
+            }),
+            ..ConnectionInfo::default()
         };
         let clients = [
             client(

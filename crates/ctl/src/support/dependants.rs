@@ -2,7 +2,6 @@
 //!
 //! Must never: stop a confirmed change because of the lookup, or take a failed lookup for one that found nothing.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::count;
@@ -34,7 +33,7 @@ pub(crate) async fn find(client: &AdminClient, request: &DependantsRequest) -> D
             }
             error => format!("the lookup failed: {error}"),
         };
-        build!(DependantList { unknown_because: vec![reason] })
+        DependantList { unknown_because: vec![reason], ..DependantList::default() }
     })
 }
 
@@ -125,11 +124,17 @@ mod tests {
     #[test]
     fn names_are_escaped_and_hidden_or_unknown_dependants_are_stated() {
         let client = Dependant::new(DependantKind::Client, "shop\n\u{1b}[2J", ResourceType::Topic, "orders");
-        let client = build!(Dependant { consequence: "would fail".into(), ..client });
-        let text = render(&build!(DependantList { affected: vec![client; 22], omitted: 5, hidden: 3 }), None);
+        let client = Dependant { consequence: "would fail".into(), ..client };
+        let text = render(
+            &DependantList { affected: vec![client; 22], omitted: 5, hidden: 3, ..DependantList::default() },
+            None,
+        );
         assert!(text.ends_with("  - and 7 others\n  - and 3 others that you may not see\n"), "{text}");
         assert!(!text.contains('\u{1b}') && text.lines().count() == 24, "{text}");
-        let unknown = build!(DependantList { unknown_because: vec!["the node has an older version".into()] });
+        let unknown = DependantList {
+            unknown_because: vec!["the node has an older version".into()],
+            ..DependantList::default()
+        };
         assert_eq!(
             render_verdict(&unknown, None),
             "\nWarning: whether the change affects any client or group is unknown, because the node has an older version.\n"

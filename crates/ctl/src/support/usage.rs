@@ -140,7 +140,6 @@ impl LastUses {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
 
@@ -161,7 +160,8 @@ mod tests {
                 recorded_since_ms: since.map(day),
                 ..ObjectUsage::default()
             };
-            let report = build!(UsageList { now_ms: day(30), objects: [("t".into(), usage)].into() });
+            let report =
+                UsageList { now_ms: day(30), objects: [("t".into(), usage)].into(), ..UsageList::default() };
             let uses = LastUses { report, has_failed: false };
             assert_eq!(uses.cell("t", WRITE), cell);
             assert_eq!(uses.caveat(None).is_empty(), since.is_some());
@@ -174,11 +174,12 @@ mod tests {
     fn json_warns_of_the_objects_whose_last_use_a_crash_may_have_lost() {
         let used =
             |last_use_ms| ObjectUsage { recorded_since_ms: Some(1), last_use_ms, ..ObjectUsage::default() };
-        let report = build!(UsageList {
+        let report = UsageList {
             now_ms: 9_000,
             objects: [("idle".into(), used(None)), ("busy".into(), used(Some(6_000)))].into(),
             unclean_restart_ms: Some(5_000),
-        });
+            ..UsageList::default()
+        };
         let (uses, object) = (LastUses { report, has_failed: false }, serde_json::json!({}));
         let warning = |name| serde_json::json!(uses.attach(name, &object))["usage_warning"].clone();
         assert!(warning("idle").as_str().unwrap().contains("stopped without saving"));

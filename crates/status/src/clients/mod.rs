@@ -17,7 +17,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chronik_acl::Authorizer;
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     Application, ClientActivity, ClientError, ClientVitals, Diagnosis, TransactionView,
 };
@@ -177,12 +176,12 @@ impl Clients {
             let shared = selected().find_map(applications::shared_id);
             let observed =
                 selected().flat_map(|client| groups.assessed(client, true)).map(|it| &it.diagnosis);
-            applications.push(build!(Application {
+            applications.push(Application {
                 vitals: Client::sum(selected()).vitals(diagnoses, now_ms),
                 client_ids: selected().take(MAX_LISTED_IDS).map(|it| it.key.client_id.clone()).collect(),
                 client_count: diagnosed.len() as u64,
                 observations: applications::distinct(observed.chain(&shared)),
-            }));
+            });
             clients.extend(diagnosed.into_iter().map(|(client, diagnoses)| client.vitals(diagnoses, now_ms)));
         }
         let rank = |it: &ClientVitals| {
@@ -194,14 +193,15 @@ impl Clients {
         clients.truncate(limit);
         applications.truncate(limit);
         let (window_ms, overflowed_nodes) = (self.window_ms, self.overflowed_nodes.clone());
-        build!(ClientActivity {
+        ClientActivity {
             clients,
             total,
             window_ms,
             overflowed_nodes,
             applications,
-            application_total
-        })
+            application_total,
+            ..ClientActivity::default()
+        }
     }
 }
 

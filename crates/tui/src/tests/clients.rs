@@ -31,7 +31,7 @@ fn clients_are_polled_only_while_they_are_shown() {
 #[test]
 fn a_list_that_is_incomplete_old_or_missing_is_marked() {
     let mut state = dashboard(View::Clients, false);
-    state.on(response(chronik_admin_types::build!(ClientActivity { total: 5_000, ..clients(4) })));
+    state.on(response(ClientActivity { total: 5_000, ..clients(4) }));
     state.on(Event::Tick(NOW + 20_000));
     for text in [screen(&state, 80, 24).to_string(), plain::render(&state)] {
         assert!(

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     CanStop, Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupInfo, GroupMember,
     GroupPartition, GroupSummary, HealthReport, NodePast, NodeView, PartitionState, PartitionView, Past,
@@ -101,12 +100,12 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
         host: format!("10.0.4.{}", 16 + number),
         assignment: (0..12).map(|index| format!("orders-{}", number * 12 + index)).collect(),
     };
-    let group = build!(GroupInfo {
+    let group = GroupInfo {
         protocol: "range".into(),
         members_detail: members.into_iter().enumerate().map(member).collect(),
         partitions: (0..48).map(partition).collect(),
         ..GroupInfo::new(groups(moment)[0].clone())
-    });
+    };
     state.on(Event::QueryFinished(QueryResult::Group(Box::new(group))));
 }
 

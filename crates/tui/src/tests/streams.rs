@@ -98,12 +98,13 @@ pub(super) fn clients(count: usize) -> ClientActivity {
             command: Some("topic alter fraud-scores --set max.message.bytes=2097152".into()),
         }];
     }
-    chronik_admin_types::build!(ClientActivity {
+    ClientActivity {
         clients,
         total: count as u64,
         window_ms: 60_000,
-        missing_nodes: vec![3]
-    })
+        missing_nodes: vec![3],
+        ..ClientActivity::default()
+    }
 }
 
 fn cluster() -> Snapshot {

@@ -90,7 +90,7 @@ impl BoundDashboard {
         state: &State,
         changes: Option<&Changes>,
     ) -> Bytes {
-        let has_new_acls = self.view.renew(backend);
+        let has_new_acls = self.view.renew(backend.acl_authorizer());
         let health = health(&self.view, &state.shown.health, &state.cluster, &state.shown.partitions);
         match changes.filter(|_| !has_new_acls) {
             Some(changes) => self.delta(changes, health),

@@ -7,7 +7,6 @@ use axum::extract::Path;
 use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
 use axum::{Extension, Json};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, Role, STREAM_EVENTS, TIMELINE, TimelinePage,
     event_subkind,
@@ -88,7 +87,7 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError
     let truncation = recalled.keep_newest(limit);
     let events = recalled.entries.into_iter().filter_map(|entry| reader.event(entry)).collect();
     let position = recalled.end.map(|end| (end - 1).to_string());
-    Ok(Json(build!(EventPage { events, position, unavailable: !recalled.is_current, truncation })))
+    Ok(Json(EventPage { events, position, unavailable: !recalled.is_current, truncation }))
 }
 
 /// What the caller may see of the history.
@@ -158,7 +157,7 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
     let truncation = recalled.keep_newest(MOST_MOMENTS);
     let entries: Vec<_> = recalled.entries.into_iter().filter_map(|entry| reader.entry(entry)).collect();
     let mut history =
-        build!(TimelinePage { unavailable: !recalled.is_current, truncation, ..timeline(&object, &entries) });
+        TimelinePage { unavailable: !recalled.is_current, truncation, ..timeline(&object, &entries) };
     if !reader.is_admin {
         for moment in &mut history.moments {
             (moment.by, moment.reason) = (None, None);
@@ -223,7 +222,7 @@ async fn stream_events(
         };
         from = Some(page.next);
         if let Some(view) = &mut reader.view {
-            view.renew(&*backend);
+            view.renew(backend.acl_authorizer());
         }
         if !put(page, &reader, &mut sent, &sink).await {
             return;

@@ -18,7 +18,7 @@ use chronik_admin_types::v1::{
     NodeList, NodeView, PartitionView, Partitions, RaftGroups, RaftView, Scrubbed, TOPIC_CONFIGS,
     TopicConfigs, TopicDefinition, TopicDetail, Topics, partition_named,
 };
-use chronik_admin_types::{OperationView, Problem, build};
+use chronik_admin_types::{OperationView, Problem};
 use chronik_util::nearest;
 
 use super::bound_dashboard;
@@ -179,7 +179,7 @@ async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodeList>, ApiError> {
             node.configuration_warnings.clear();
         }
     }
-    Ok(Json(build!(NodeList { nodes })))
+    Ok(Json(NodeList { nodes }))
 }
 
 async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {

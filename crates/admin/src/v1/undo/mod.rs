@@ -15,8 +15,8 @@ use axum::extract::{Path, State};
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
-use chronik_admin_types::{Problem, build};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
@@ -102,7 +102,7 @@ async fn undo(
     }
     let Change { entry, .. } = change;
     let (at_ms, action, object, dry_run) = (entry.at_ms, entry.action, entry.object, request.dry_run);
-    let restored = build!(UndoResult { audit_id: id, at_ms, action, object, dry_run, ..restored });
+    let restored = UndoResult { audit_id: id, at_ms, action, object, dry_run, ..restored };
     Ok(Json(restored).into_response())
 }
 

@@ -4,16 +4,15 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use chronik_acl::{Authorizer, Binding, Filter, Operation, Reason, ResourceType, Who};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclFilter, AclReason, Acls as KnownAcls};
 
 use crate::Node;
 use crate::api::problem::problem;
-use crate::base::key_roles::role_denies;
-use crate::data::access::acls::check_new;
 use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;
+use chronik_node::base::key_roles::role_denies;
+use chronik_node::data::access::acls::check_new;
 
 /// The most entries or hosts in each list of a decision.
 const MAX_LISTED: usize = 100;
@@ -36,15 +35,15 @@ impl AclStore for Node {
     fn check_acls(&self, who: &Who<'_>, operation: Operation, kind: ResourceType, name: &str) -> AclDecision {
         let image = self.context.metadata.image();
         if role_denies(&image, who.principal, operation, kind, name) {
-            return build!(AclDecision { allowed: false, reason: AclReason::KeyRole });
+            return AclDecision { allowed: false, reason: AclReason::KeyRole, ..AclDecision::default() };
         }
         let Some(settings) = self.access.acl_settings() else {
-            return build!(AclDecision { allowed: true, reason: AclReason::NotApplied });
+            return AclDecision { allowed: true, reason: AclReason::NotApplied, ..AclDecision::default() };
         };
         let found = chronik_acl::explain(&settings, image.acls().iter(), who, operation, kind, name);
         let entries =
             |all: Vec<&Binding>| all.into_iter().take(MAX_LISTED).cloned().map(AclEntry::from).collect();
-        build!(AclDecision {
+        AclDecision {
             allowed: found.is_allowed,
             reason: match found.reason {
                 Reason::SuperUser => AclReason::SuperUser,
@@ -58,7 +57,7 @@ impl AclStore for Node {
             denying: entries(found.denying),
             other_hosts: found.other_hosts.into_iter().take(MAX_LISTED).map(str::to_owned).collect(),
             allow_everyone_if_no_acl_found: settings.allow_everyone_if_no_acl_found,
-        })
+        }
     }
 
     fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {

@@ -1,7 +1,7 @@
 //! The keys of the admin API.
 
 use chronik_admin_types::v1::KeyView;
-use chronik_common::config::ApiKey;
+use chronik_config::ApiKey;
 use chronik_config::settings::METRICS_REQUIRE_KEY;
 use uuid::{Uuid, Version};
 

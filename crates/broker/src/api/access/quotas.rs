@@ -7,8 +7,8 @@ use chronik_quota::{Entity, Limits, QuotaChange};
 
 use crate::Node;
 use crate::api::problem::problem;
-use crate::base::errors::{ServiceError, invalid};
 use chronik_admin::{QuotaStore, ResponseFuture};
+use chronik_node::base::errors::{ServiceError, invalid};
 
 impl QuotaStore for Node {
     fn known_quotas(&self) -> Vec<QuotaView> {

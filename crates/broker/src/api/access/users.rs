@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use chronik_admin_types::v1::UserView;
-use chronik_common::blocking::compute;
-use chronik_common::now_ms;
+use chronik_util::blocking::compute;
+use chronik_util::now_ms;
 use tokio::sync::watch;
 
 use crate::Node;
 use crate::api::problem::problem;
-use crate::base::errors::{ServiceError, failure, invalid};
-use crate::data::access::users::TIMEOUT;
 use chronik_admin::{ResponseFuture, UserStore, key_with_secret};
 use chronik_kafka::KeyRights;
 use chronik_kafka::backend::{Failure, Identity, KeyLogin, Users};
 use chronik_metadata::HidingKey;
+use chronik_node::base::errors::{ServiceError, failure, invalid};
+use chronik_node::data::access::users::TIMEOUT;
 use chronik_sasl::oauthbearer::Holder;
 use chronik_sasl::{
     CredentialError, Credentials, MIN_ITERATIONS, SaslError, ScramCredential, ScramMechanism, UnknownUsers,

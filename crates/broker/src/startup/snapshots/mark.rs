@@ -6,17 +6,17 @@ use std::fmt::Write as _;
 
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_cluster::snapshots::{MetadataCopy, SnapshotMark, SnapshotUse};
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
 use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, TRANSACTION_STATE, listed};
 use chronik_raft::METADATA_GROUP;
 
 use super::read_metadata;
 use super::revocations::own_timeline;
-use crate::base::errors;
 use crate::startup::host::Host;
 use crate::startup::member::{configured_peers, known_levels};
 use crate::startup::metadata_recovery::{RecoveryError, check_user};
 use crate::startup::storage::{damage_warning, read_wal};
+use chronik_node::base::errors;
 
 const ROLLBACK_EFFECT: &str =
     "The cluster loses all records, offsets and changes that none of the snapshots has.\n";

@@ -5,7 +5,7 @@
 //! | 1. The marked nodes [find the newest metadata](chronik_cluster::snapshots) | The mark, on each node |
 //! | 2. Its node repeats the later [`revocations`], renews all brokers, and re-bootstraps the group from the result | The new metadata, on that node |
 //! | 3. Each node replaces its mark by its new incarnation and cluster id | The identity, on each node |
-//! | 4. The metadata leader [recovers](crate::placement) the partitions from the logs that the nodes have kept | The choice, on the metadata's quorum |
+//! | 4. The metadata leader [recovers](chronik_operations::placement) the partitions from the logs that the nodes have kept | The choice, on the metadata's quorum |
 //!
 //! A node that crashes before step 3 is complete begins again with step 1.
 //!
@@ -25,7 +25,7 @@ use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::now_ms;
 use chronik_cluster::snapshots::{MetadataCopy, ReportInbox, SnapshotMark, SnapshotUse};
 use chronik_cluster::view::raft_id;
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
 use chronik_metadata::{LEVELS, MetadataImage, Renewal};
 use chronik_raft::transport::hello::{Announced, Joined};
 use chronik_raft::{METADATA_GROUP, restored};

@@ -11,7 +11,7 @@ use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::settings::{self, Settings};
 use chronik_archive::{StoreError, names, revocations};
 use chronik_cluster::snapshots::MetadataCopy;
-use chronik_common::config::NodeConfig;
+use chronik_config::NodeConfig;
 use chronik_metadata::MetadataImage;
 use chronik_util::retry::Backoff;
 use tracing::{info, warn};

@@ -1,6 +1,5 @@
 //! The explanations of groups, for the superseded [`GroupDetail`].
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{GroupInfo, GroupPartition, InFlightRecords, ShareDetail};
 
 use super::GroupDetail;
@@ -34,5 +33,5 @@ pub fn holder(group: &GroupDetail, records: &InFlightRecords) -> Option<String> 
 
 fn info(group: &GroupDetail) -> GroupInfo {
     let GroupDetail { summary, protocol, members_detail, partitions } = group.clone();
-    build!(GroupInfo { protocol, members_detail, partitions, ..GroupInfo::new(summary) })
+    GroupInfo { protocol, members_detail, partitions, ..GroupInfo::new(summary) }
 }

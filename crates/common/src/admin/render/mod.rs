@@ -19,9 +19,10 @@ pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within, render_preview};
 pub use progress::progress_line;
-pub use share::{explain_share, holder, in_flight, offset_range};
+pub use share::{explain_share, holder, in_flight};
 pub(crate) use status::render_status_with;
 pub use status::{is_behind, problems, render_status};
+pub use units::offset_range;
 
 /// Renders node ids as `1,2,3`.
 pub fn ids(ids: &[i32]) -> String {

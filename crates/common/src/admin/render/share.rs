@@ -12,11 +12,6 @@ const MAX_EXPLAINED: usize = 3;
 /// A busy group fills its windows all the time. One is mentioned when it has not moved for this many seconds.
 const NOTABLE_SECONDS: u64 = 2;
 
-/// Renders a range of offsets, such as `12-15`, or `7` for a single one.
-pub fn offset_range(first: i64, last: i64) -> String {
-    if first == last { first.to_string() } else { format!("{first}-{last}") }
-}
-
 /// Returns the client and host that hold records, or the member id if the member has left the group.
 pub fn holder(group: &GroupInfo, records: &InFlightRecords) -> Option<String> {
     let id = records.member_id.as_ref()?;

@@ -310,7 +310,6 @@ fn describe(all: &Outcome, width: Option<u16>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use clap::Parser;
 
     use super::*;
@@ -365,26 +364,37 @@ mod tests {
             ..request.clone()
         };
         let decisions = [
-            build!(AclDecision { allowed: true, reason: AclReason::NotApplied }),
-            build!(AclDecision {
+            AclDecision { allowed: true, reason: AclReason::NotApplied, ..AclDecision::default() },
+            AclDecision {
                 allowed: true,
                 reason: AclReason::SuperUser,
-                denying: vec![denial.clone()]
-            }),
-            build!(AclDecision { allowed: true, reason: AclReason::NoAclFound }),
-            build!(AclDecision {
+                denying: vec![denial.clone()],
+                ..AclDecision::default()
+            },
+            AclDecision { allowed: true, reason: AclReason::NoAclFound, ..AclDecision::default() },
+            AclDecision {
                 allowed: true,
                 reason: AclReason::AllowAcl,
-                allowing: vec![prefixed.clone()]
-            }),
-            build!(AclDecision {
+                allowing: vec![prefixed.clone()],
+                ..AclDecision::default()
+            },
+            AclDecision {
                 reason: AclReason::DenyAcl,
                 allowing: vec![prefixed],
-                denying: vec![denial]
-            }),
-            build!(AclDecision { reason: AclReason::NoAllowAcl, other_hosts: vec!["10.0.0.7".into()] }),
-            build!(AclDecision { reason: AclReason::NoAllowAcl, allow_everyone_if_no_acl_found: true }),
-            build!(AclDecision { reason: AclReason::GuardedTopic }),
+                denying: vec![denial],
+                ..AclDecision::default()
+            },
+            AclDecision {
+                reason: AclReason::NoAllowAcl,
+                other_hosts: vec!["10.0.0.7".into()],
+                ..AclDecision::default()
+            },
+            AclDecision {
+                reason: AclReason::NoAllowAcl,
+                allow_everyone_if_no_acl_found: true,
+                ..AclDecision::default()
+            },
+            AclDecision { reason: AclReason::GuardedTopic, ..AclDecision::default() },
         ];
         let screens = decisions.map(|decision| {
             let commands = remedies(&request, &decision).iter().map(ToString::to_string).collect();

@@ -6,7 +6,6 @@ mod entries;
 use std::collections::BTreeMap;
 
 use chronik_acl::{Operation, PatternType};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest, DependantList, DependantsRequest,
 };
@@ -200,8 +199,11 @@ impl CreateArgs {
         let warnings: Vec<_> =
             acls.iter().flat_map(|entry| rule_warnings::of_new_acl(entry.clone().into())).collect();
         let client = call.client(&self.common)?;
-        let affected =
-            dependants::find(&client, &build!(DependantsRequest { create_acls: acls.clone() })).await;
+        let affected = dependants::find(
+            &client,
+            &DependantsRequest { create_acls: acls.clone(), ..DependantsRequest::default() },
+        )
+        .await;
         let request = CreateAclsRequest { acls, reason: self.change.intent.reason.clone() };
         if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.intent.yes {
             // The cause of a failed lookup, such as a wrong key, may fail the change too. `--yes` is then no remedy.
@@ -234,9 +236,11 @@ impl DeleteArgs {
         if selected.acls.is_empty() {
             return changed(&self.common, "AclsSelected", &selected, "To be deleted");
         }
-        let affected =
-            dependants::find(&client, &build!(DependantsRequest { delete_acls: selected.acls.clone() }))
-                .await;
+        let affected = dependants::find(
+            &client,
+            &DependantsRequest { delete_acls: selected.acls.clone(), ..DependantsRequest::default() },
+        )
+        .await;
         if *dry_run {
             return planned(&self.common, "AclsSelected", &selected, "To be deleted", Some(&affected));
         }

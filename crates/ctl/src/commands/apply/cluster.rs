@@ -5,7 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ACL_DENIED, Acls, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, TopicDefinition,
     TopicDetail,
@@ -102,7 +101,8 @@ pub(super) async fn streams_applications(
     client: &AdminClient,
     delete_topics: Vec<String>,
 ) -> Option<BTreeSet<String>> {
-    let list = dependants::find(client, &build!(DependantsRequest { delete_topics })).await;
+    let list =
+        dependants::find(client, &DependantsRequest { delete_topics, ..DependantsRequest::default() }).await;
     let is_application = |it: &Dependant| it.kind == DependantKind::StreamsApplication;
     // The applications come first, so a truncated list has them all if it ends with another kind.
     let has_all = list.omitted == 0 || !list.affected.last().is_some_and(is_application);

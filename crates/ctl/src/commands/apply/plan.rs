@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
 use chronik_acl::{Binding, Permission, host_text};
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangedValue, DependantList, DependantsRequest, Hazards, QuotaEntity, TopicAlteration, TopicAnswer,
     quota_entity_text, streams_application_ids,
@@ -286,7 +285,7 @@ impl Plan {
         for change in &self.changes {
             match change.step.clone() {
                 Step::AlterTopic { name, partitions, config } => {
-                    request.alter_topics.insert(name, build!(TopicAlteration { partitions, config }));
+                    request.alter_topics.insert(name, TopicAlteration { partitions, config });
                 }
                 Step::DeleteTopic(name) => request.delete_topics.push(name),
                 Step::DeleteUser(name) => request.delete_users.push(name),

@@ -1,6 +1,5 @@
 //! `group delete-offsets`: deletes the committed offsets of a group in one topic.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{DELETE_OFFSETS, DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -42,7 +41,7 @@ impl DeleteOffsetsArgs {
         let client = call.client(&self.common)?;
         let effect = format!("delete the offsets of group {} in topic {}", self.group, self.topic);
         let reason = self.change.intent.reason.clone();
-        let mut request = build!(DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason });
+        let mut request = DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;
             call.session.console.note(&describe(&plan, width()));
@@ -86,14 +85,9 @@ mod tests {
 
     #[test]
     fn the_preview_shows_each_offset_and_the_consequence() {
-        let offset = |partition, lag| build!(DeletedOffset { partition, committed: 1_200, lag });
+        let offset = |partition, lag| DeletedOffset { partition, committed: 1_200, lag };
         let offsets = vec![offset(0, Some(34)), offset(1, None)];
-        let plan = build!(DeletedOffsets {
-            group: "billing".into(),
-            topic: "orders".into(),
-            dry_run: true,
-            offsets
-        });
+        let plan = DeletedOffsets { group: "billing".into(), topic: "orders".into(), dry_run: true, offsets };
         insta::assert_snapshot!("group_delete_offsets", describe(&plan, Some(80)));
     }
 }

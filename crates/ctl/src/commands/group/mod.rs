@@ -418,7 +418,6 @@ fn name(partition: &GroupPartition) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -445,7 +444,8 @@ mod tests {
 
     #[test]
     fn lists_show_lag_and_what_is_missing() {
-        let mut groups = build!(GroupList { groups: vec![detail().summary], missing_nodes: vec![3] });
+        let mut groups =
+            GroupList { groups: vec![detail().summary], missing_nodes: vec![3], ..GroupList::default() };
         insta::assert_snapshot!("group_list", at_each_width(|width| list(&groups, Sort::Lag, NOW, width)));
         groups.streams_groups.push("billing".into());
         assert!(list(&groups, Sort::Lag, NOW, Some(80)).contains("billing  streams  Stable"));

@@ -127,7 +127,6 @@ fn table(redelivery: &RedeliveryResult, is_plan: bool, width: Option<u16>) -> St
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
 
@@ -136,11 +135,12 @@ mod tests {
         let (topic, offsets) = ("jobs".into(), "7, 12-15".into());
         let partitions =
             vec![PartitionRedelivery { topic, partition: 0, records: 5, offsets, deleted: 2, deferred: 1 }];
-        let redelivery = build!(RedeliveryResult {
+        let redelivery = RedeliveryResult {
             group: "workers".into(),
             partitions,
-            unconfirmed: vec!["jobs-1".into()]
-        });
+            unconfirmed: vec!["jobs-1".into()],
+            ..RedeliveryResult::default()
+        };
         insta::assert_snapshot!("redeliver", table(&redelivery, false, Some(80)));
     }
 }

@@ -1,6 +1,5 @@
 //! `group skip`: moves a group past records that its consumers cannot process.
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{SKIP_RECORDS, SkipRecordsRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::screen::width;
@@ -49,8 +48,15 @@ impl SkipArgs {
         let reason = self.change.intent.reason.clone();
         let (from, last) = self.offsets.unzip();
         let through = last.or(self.through);
-        let mut request =
-            build!(SkipRecordsRequest { topic, partition, from, through, dry_run: true, reason });
+        let mut request = SkipRecordsRequest {
+            topic,
+            partition,
+            from,
+            through,
+            dry_run: true,
+            reason,
+            ..SkipRecordsRequest::default()
+        };
         if call.decides(&self.change) {
             let plan = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
             call.session.console.note(&new_offsets(&plan, true, width()));

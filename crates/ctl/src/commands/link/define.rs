@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{ALTER_LINK, CREATE_LINK, NewLinkRequest, UpdateLinkRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -159,7 +158,7 @@ impl CreateArgs {
         let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
         let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
         call.pass(&self.change, &format!("create link {}", self.name), self.scope.risk())?;
-        let request = build!(NewLinkRequest {
+        let request = NewLinkRequest {
             name: self.name,
             connection,
             topics: patterns(self.scope.topics),
@@ -175,7 +174,7 @@ impl CreateArgs {
             principals,
             local_retention_bytes: self.scope.local_retention,
             accept_exposure: self.scope.accept_exposure,
-        });
+        };
         let created = client.send(&CREATE_LINK, [], &request).await?;
         let topics = count(created.topics.len() as u64, "topic");
         let rest = if created.dry_run {
@@ -194,7 +193,7 @@ impl AlterArgs {
         let client = call.client(&self.common)?;
         let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
         call.pass(&self.change, &format!("alter link {}", self.name), self.scope.risk())?;
-        let request = build!(UpdateLinkRequest {
+        let request = UpdateLinkRequest {
             connection,
             topics: patterns(self.scope.topics),
             exclude: patterns(self.scope.exclude),
@@ -206,7 +205,7 @@ impl AlterArgs {
             principals,
             local_retention_bytes: self.scope.local_retention,
             accept_exposure: self.scope.accept_exposure,
-        });
+        };
         report(&self.common, &client.send(&ALTER_LINK, [&self.name], &request).await?, "altered", "")
     }
 }

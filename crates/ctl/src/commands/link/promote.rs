@@ -140,16 +140,16 @@ fn render(promotion: &PromotionReport, request: &PromoteLinkedRequest, width: Op
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
 
     use super::*;
 
     #[test]
     fn blockers_prevent_a_promotion_and_with_force_list_what_is_not_proven() {
-        let blocked = build!(PromotionReport {
+        let blocked = PromotionReport {
             topics: vec!["orders".into()],
-            blockers: vec!["orders-0: the copy is 2 records behind".into()]
-        });
+            blockers: vec!["orders-0: the copy is 2 records behind".into()],
+            ..PromotionReport::default()
+        };
         let (usual, forced) =
             (PromoteLinkedRequest::default(), PromoteLinkedRequest { force: true, ..Default::default() });
         assert!(!is_ready(&blocked, &usual) && is_ready(&blocked, &forced));
@@ -157,7 +157,7 @@ mod tests {
             render(&blocked, &usual, None),
             "Cannot promote topic orders.\nBlockers:\n  orders-0: the copy is 2 records behind\n"
         );
-        let text = render(&build!(PromotionReport { promoted: true, ..blocked }), &forced, None);
+        let text = render(&PromotionReport { promoted: true, ..blocked }, &forced, None);
         assert!(text.starts_with("Promoted topic orders, with the offsets of 0 groups.\nNot proven:\n"));
     }
 }

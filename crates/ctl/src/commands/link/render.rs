@@ -162,7 +162,6 @@ pub(super) fn report(
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use chronik_admin_types::v1::{LinkedPartition, LinkedTopicState, LinkedTopicView};
 
     use super::*;
@@ -197,7 +196,7 @@ mod tests {
             unlinked_topics: vec!["sales".into()],
             missing_nodes: vec![3],
         };
-        let one = build!(LinkInfo { link, topics: vec![topic], not_copied });
+        let one = LinkInfo { link, topics: vec![topic], not_copied, ..LinkInfo::default() };
         let text = format!("{}\n{}", list(&links, Some(100)), detail(&one, Some(100)));
         assert!(!text.contains('\u{1b}'));
         insta::assert_snapshot!("link", text);

@@ -339,7 +339,6 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::build;
     use chronik_admin_types::v1::{LeadershipMove, NodeInfo};
     use chronik_common::admin::{BlockedOn, NodeState};
 
@@ -381,8 +380,10 @@ mod tests {
     #[test]
     fn the_list_fits_80_columns_and_wide_shows_all() {
         let forecasts = [(Some(500_000), Some(107_374)), (Some(-5), None), (None, None)];
-        let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| {
-            build!(NodeInfo { disk_growth_bytes_per_second, disk_full_in_seconds, ..NodeInfo::new(node) })
+        let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| NodeInfo {
+            disk_growth_bytes_per_second,
+            disk_full_in_seconds,
+            ..NodeInfo::new(node)
         };
         let mut nodes: Vec<_> = nodes().into_iter().zip(forecasts).map(forecast).rev().collect();
         list::sort(&mut nodes, list::Sort::FullIn);

@@ -12,7 +12,6 @@ mod undelete;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_USAGE,
     TopicAlteration, TopicAnswer, TopicDetail,
@@ -332,9 +331,11 @@ pub(crate) async fn alter(
         AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
     let mut affected = DependantList::default();
     if !change.dry_run && !change.intent.yes {
-        let alteration = build!(TopicAlteration { partitions, config: request.config.clone() });
+        let alteration = TopicAlteration { partitions, config: request.config.clone() };
         let alter_topics = BTreeMap::from([(topic.to_owned(), alteration)]);
-        affected = dependants::find(&client, &build!(DependantsRequest { alter_topics })).await;
+        affected =
+            dependants::find(&client, &DependantsRequest { alter_topics, ..DependantsRequest::default() })
+                .await;
     }
     // To add partitions deletes nothing, but it can stop a Streams application, and it cannot be undone.
     let needs_consent = affected.affects_any() || (partitions.is_some() && !affected.affects_none());

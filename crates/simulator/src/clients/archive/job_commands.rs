@@ -8,7 +8,6 @@
 use std::collections::BTreeSet;
 
 use chronik_admin::Requester;
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, RedeliverLettersRequest, RedeliverOffsetsRequest,
     RedeliverRequest, Right, SkipRecordsRequest,
@@ -47,8 +46,13 @@ impl Workload {
             1 | 2 => (None, Some(last)),
             _ => (Some((last - self.random.random_range(0..5)).max(0)), Some(last)),
         };
-        let request =
-            build!(SkipRecordsRequest { topic: Some(name.into()), partition: Some(0), from, through });
+        let request = SkipRecordsRequest {
+            topic: Some(name.into()),
+            partition: Some(0),
+            from,
+            through,
+            ..SkipRecordsRequest::default()
+        };
         let response =
             session.call_any(async |node| node.skip_records(GROUP.id().into(), request).await).await;
         session.trace(format_args!("skips {name} from {from:?} through {through:?}: {response:?}"));
@@ -190,7 +194,12 @@ async fn send_letters_back(session: &mut Session, place: Place) -> Option<(Lette
     let (_, log) = session.offsets(LETTERS, None).await?;
     let (mut counts, mut pages, mut offset) = (LetterCounts::default(), 0, log.start);
     while offset < log.end {
-        let request = build!(RedeliverLettersRequest { offset, filter: only(place), republish: true });
+        let request = RedeliverLettersRequest {
+            offset,
+            filter: only(place),
+            republish: true,
+            ..RedeliverLettersRequest::default()
+        };
         let by =
             Requester { rights: [Right::ReadRecords, Right::WriteRecords].into(), ..Requester::default() };
         let send =

@@ -9,7 +9,6 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, DeleteTopicRequest, LinkConnection, LinkInfo, LinkVerification, LinkedTopicState,
     NewLinkRequest, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo, UpdateLinkRequest, VerifyLinkRequest,
@@ -42,7 +41,11 @@ pub(super) struct Clusters<'c> {
 impl Clusters<'_> {
     pub async fn create_link(&mut self) -> Result<(), String> {
         until!("the link is created", {
-            let request = build!(NewLinkRequest { name: LINK.into(), connection: self.connection() });
+            let request = NewLinkRequest {
+                name: LINK.into(),
+                connection: self.connection(),
+                ..NewLinkRequest::default()
+            };
             let created = self.target.call_any(move |node: Node| node.create_link(request)).await?;
             created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
         });
@@ -65,7 +68,7 @@ impl Clusters<'_> {
         if !detail.errors.is_empty()
             && connection.bootstrap.iter().any(|it| !detail.link.bootstrap.contains(it))
         {
-            let request = build!(UpdateLinkRequest { connection: Some(connection) });
+            let request = UpdateLinkRequest { connection: Some(connection), ..UpdateLinkRequest::default() };
             self.target.call_any(async move |node: Node| node.alter_link(LINK.into(), request).await).await;
         }
         Some(detail)

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     AlterTopicRequest, DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest,
 };
@@ -67,11 +66,12 @@ pub async fn intervene(client: Client, faulty: MachineId) {
 
 /// Creates a link that copies the client's topic.
 pub async fn create_link(mut client: Client, bootstrap: Vec<String>) {
-    let request = build!(NewLinkRequest {
+    let request = NewLinkRequest {
         name: client.name.into(),
         connection: LinkConnection { bootstrap, tls: None, sasl: None },
-        topics: Some(vec![client.name.into()])
-    });
+        topics: Some(vec![client.name.into()]),
+        ..NewLinkRequest::default()
+    };
     let create = move |node: Node, _, _| async move {
         node.create_link(request)
             .await

@@ -12,7 +12,6 @@ mod comparison;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, CompareLinkRequest, CreateTopicRequest, DeleteTopicRequest, LinkConnection, LinkInfo,
     LinkVerdict, LinkedTopicState, NewLinkRequest, PromoteLinkedRequest, PromotionReport, VerifyLinkRequest,
@@ -111,12 +110,13 @@ impl Operator {
         loop {
             let bootstrap = BROKERS.map(|broker| server::address(broker).to_string()).into();
             let connection = LinkConnection { bootstrap, ..LinkConnection::default() };
-            let request = build!(NewLinkRequest {
+            let request = NewLinkRequest {
                 name: self.link.clone(),
                 connection,
                 without_acls: true,
-                accept_exposure: true
-            });
+                accept_exposure: true,
+                ..NewLinkRequest::default()
+            };
             let created = self.session.call_any(move |node: Node| node.create_link(request)).await;
             self.retry("the link copies a topic", created).await?;
             if self.describe().await.is_some_and(|detail| !detail.topics.is_empty()) {

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, LettersRedelivered, NEW_PRODUCER, NewRecord, ProducerRequest,
     REDELIVER_OFFSETS, ReadRecordsRequest, RecordHeader, RecordView, RedeliverLettersRequest,
@@ -46,7 +45,11 @@ impl Page<'_> {
         };
         let page = self.client.read_records(self.topic, &read).await?;
         let has_unreadable = page.skipped.iter().any(|it| it.code != SkippedOffsets::DELETED);
-        let mut response = build!(LettersRedelivered { next_offset: page.next_offset, has_unreadable });
+        let mut response = LettersRedelivered {
+            next_offset: page.next_offset,
+            has_unreadable,
+            ..LettersRedelivered::default()
+        };
         for ((topic, partition), letters) in select(page.records, &self.request.filter) {
             self.send_back_to(topic, partition, letters, &mut response.letters).await?;
         }

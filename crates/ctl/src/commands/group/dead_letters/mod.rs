@@ -6,7 +6,6 @@ mod earlier;
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::build;
 use chronik_admin_types::v1::{
     ACL_DENIED, DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, LettersRedelivered,
     REDELIVER_LETTERS, RecordOffsetsRequest, RedeliverLettersRequest,
@@ -142,7 +141,7 @@ impl Pass<'_> {
         for bounds in log.partitions {
             let without_match =
                 if filter.since_ms.is_some() { bounds.end_offset } else { bounds.log_start_offset };
-            let mut request = build!(RedeliverLettersRequest {
+            let mut request = RedeliverLettersRequest {
                 partition: bounds.partition,
                 offset: bounds.offset_at.unwrap_or(without_match),
                 end_offset: Some(bounds.end_offset),
@@ -153,7 +152,7 @@ impl Pass<'_> {
                 include_unverified: self.letters.include_unverified,
                 dry_run: self.dry_run,
                 reason: self.change.intent.reason.clone(),
-            });
+            };
             while request.offset < bounds.end_offset {
                 let page = self.send_back(&request, is_list_whole).await?;
                 let is_stuck = page.next_offset <= request.offset;

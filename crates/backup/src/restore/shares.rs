@@ -1,0 +1,278 @@
+//! Gives restored partitions the state of their share groups, from the archived log of `__share_group_state`.
+//!
+//! Each leader does it before its partition serves share consumers. A standby does it in every round, because a
+//! promotion may not reach the archive.
+//!
+//! Must never: leave a state that covers offsets beyond the restored log, or store one in a format of a later feature level.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chronik_archive::StoreError;
+use chronik_archive::search::{ArchivedLog, Copies, Search};
+use chronik_archive::settings::TopicSettings;
+use chronik_coordinator::Logged;
+use chronik_coordinator::share_snapshot::ShareSnapshots;
+use chronik_log::share::ShareState;
+use chronik_metadata::{
+    JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, Restoring, SHARE_GROUP_STATE_ID, SHARE_GROUPS_LEVEL,
+};
+use chronik_partition::{LivePartition, ShareError};
+use chronik_raft::GroupId;
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::Archive;
+use chronik_node::base::errors::{ServiceError, conflict};
+use chronik_node::coordinators::share_copy::REFRESH_INTERVAL;
+use chronik_node::coordinators::state_topic::visit_batch;
+
+const INCOMPLETE: &str = "the archive lacks a part of __share_group_state, so share groups may have earlier positions or none; \
+    check them with chronikctl group describe before their consumers start";
+const NEEDS_UPGRADE: &str =
+    "the archive has share groups, which this cluster can store only when all its nodes are upgraded";
+
+/// The share groups of some topics in an archive.
+pub(crate) struct ArchivedShares {
+    pub(crate) snapshots: ShareSnapshots,
+    /// By partition of the state topic.
+    cursors: BTreeMap<i32, Cursor>,
+    /// What was imported, by partition and group. To repeat an import would keep an idle partition from quiescing.
+    imported: Mutex<BTreeMap<(GroupId, String), ShareState>>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Cursor {
+    /// The offset up to which all records are applied.
+    next: i64,
+    /// Since when the record there has been missing or unreadable.
+    missing_since: Option<Instant>,
+}
+
+impl ArchivedShares {
+    pub(crate) fn of(topics: impl IntoIterator<Item = Uuid>) -> Self {
+        Self { snapshots: ShareSnapshots::of(topics), cursors: BTreeMap::new(), imported: Mutex::default() }
+    }
+
+    /// Applies what is new. The search must include the state topic.
+    pub(crate) async fn read(&mut self, search: &Search) -> Result<(), StoreError> {
+        for partition in search.partitions(SHARE_GROUP_STATE_ID) {
+            let Cursor { next, missing_since } = self.cursors.get(&partition).copied().unwrap_or_default();
+            let end = search.noted(SHARE_GROUP_STATE_ID, partition);
+            if end <= next {
+                continue;
+            }
+            let mut log = search.tail(SHARE_GROUP_STATE_ID, partition);
+            if log.reaches(next) < end {
+                log = search.log(SHARE_GROUP_STATE_ID, partition, Copies::Best).await?;
+            }
+            let start = search.bounds(SHARE_GROUP_STATE_ID, partition).start.map_or(0, |start| start.offset);
+            let reached = self.apply(search, &log, next.max(start), end).await?;
+            // Objects may arrive late. After a refresh, later snapshots have replaced those that they hold.
+            let missing_since = missing_since.unwrap_or_else(Instant::now);
+            let cursor = if reached < end && missing_since.elapsed() < REFRESH_INTERVAL {
+                Cursor { next: reached, missing_since: Some(missing_since) }
+            } else {
+                Cursor { next: end, missing_since: None }
+            };
+            self.cursors.insert(partition, cursor);
+        }
+        Ok(())
+    }
+
+    /// Applies the records from `at` to `end`. Returns the first offset that is missing or unreadable.
+    async fn apply(
+        &mut self,
+        search: &Search,
+        log: &ArchivedLog,
+        mut at: i64,
+        end: i64,
+    ) -> Result<i64, StoreError> {
+        let mut reached = log.reaches(at);
+        while at < end {
+            let Some(object) = log.read(&search.store, at).await? else { break };
+            let mut is_intact = object.is_intact;
+            for (_, batch) in object.batches().iter().filter(|(header, _)| header.base_offset < end) {
+                visit_batch(batch, &mut |logged| {
+                    if let Logged::Record(record) = logged {
+                        is_intact &= self.snapshots.apply(record).is_ok();
+                    }
+                });
+            }
+            if !is_intact {
+                reached = reached.min(at);
+            }
+            at = object.offsets.end;
+        }
+        Ok(reached)
+    }
+}
+
+/// By the time that partitions are restored to.
+pub(super) type SharesByTime = BTreeMap<Option<i64>, ArchivedShares>;
+
+/// Reads the share groups of partitions that are restored from one cluster. `latest` is a search without a time.
+pub(super) async fn read_by_time(
+    latest: &Search,
+    partitions: Vec<&Restoring>,
+) -> Result<SharesByTime, StoreError> {
+    let mut all = BTreeMap::new();
+    for Restoring { cluster, at_ms, .. } in &partitions {
+        if all.contains_key(at_ms) {
+            continue;
+        }
+        let mut shares = ArchivedShares::of(partitions.iter().map(|from| from.topic));
+        if at_ms.is_some() {
+            let topics = [SHARE_GROUP_STATE_ID].into();
+            shares.read(&Search::begin(latest.store.clone(), cluster, &topics, *at_ms).await?).await?;
+        } else {
+            shares.read(latest).await?;
+        }
+        all.insert(*at_ms, shares);
+    }
+    Ok(all)
+}
+
+impl Archive {
+    pub(super) fn has_share_groups(&self) -> bool {
+        self.context.metadata.image().level() >= SHARE_GROUPS_LEVEL
+    }
+
+    /// Why share groups may not get their positions.
+    pub(crate) fn share_warning(&self, shares: &ArchivedShares) -> Option<String> {
+        if !self.has_share_groups() && !shares.snapshots.all_groups().is_empty() {
+            return Some(NEEDS_UPGRADE.to_owned());
+        }
+        shares.cursors.values().any(|cursor| cursor.missing_since.is_some()).then(|| INCOMPLETE.to_owned())
+    }
+
+    /// Reads the share groups of topics that a request is about to restore, and rejects a request that would lose them.
+    pub(super) async fn check_shares(
+        &self,
+        search: &Search,
+        topics: &[&TopicSettings],
+    ) -> Result<ArchivedShares, ServiceError> {
+        let mut shares = ArchivedShares::of(topics.iter().map(|topic| topic.id));
+        shares.read(search).await.map_err(|e| super::lost(&e))?;
+        if self.has_share_groups() || shares.snapshots.all_groups().is_empty() {
+            return Ok(shares);
+        }
+        Err(conflict("invalid_request", NEEDS_UPGRADE, "finish the upgrade, and try again"))
+    }
+
+    /// Stores the states of a partition that this node leads. A group that has begun here keeps its own.
+    pub(crate) async fn import_shares(
+        &self,
+        shares: &ArchivedShares,
+        partition: &Arc<LivePartition>,
+        from: &Restoring,
+    ) -> Result<(), ShareError> {
+        if !self.has_share_groups() {
+            return Ok(());
+        }
+        let (start, end) = partition.bounds();
+        let states = shares.snapshots.restored(from.topic, from.partition, &(start..end));
+        for (group, _) in partition.share_groups() {
+            if from.follows && shares.snapshots.is_deleted(from.topic, &group) {
+                shares.imported.lock().remove(&(partition.id(), group.clone()));
+                partition.import_share(&group, None).await?;
+            }
+        }
+        let level = self.context.metadata.image().level();
+        for (group, mut state) in states {
+            if level < LETTER_IDENTITY_LEVEL {
+                state.remove_list_id();
+            }
+            if level < JOB_QUEUE_LEVEL {
+                state.shorten_list();
+            }
+            let key = (partition.id(), group.to_owned());
+            if shares.imported.lock().remove(&key).as_ref() != Some(&state) {
+                partition.import_share(group, Some(state.clone())).await?;
+            }
+            shares.imported.lock().insert(key, state);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_admin_types::v1::RestoreRequest;
+    use chronik_node::base::caller::Requester;
+
+    use super::*;
+    use crate::test_node::TestNode;
+    use crate::tests::{archive, archived_in, until};
+
+    /// Restores a topic with two groups as `copy`, and returns its partition.
+    async fn restore(target: &TestNode, request: RestoreRequest) -> Arc<LivePartition> {
+        let node = target.node();
+        let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
+        assert_eq!((report.groups, report.warnings), (2, Vec::new()));
+        let copy = || node.context.metadata.image().topic("copy").cloned();
+        until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
+        target.partition(copy().unwrap().id)
+    }
+
+    #[tokio::test]
+    async fn a_restored_topic_opens_with_the_state_of_its_share_groups() {
+        let dir = tempfile::tempdir().unwrap();
+        let alone = TestNode::start(archived_in(dir.path())).await;
+        let (node, topic) = (alone.node(), alone.topic("jobs", "-1").await);
+        for timestamp in 0..5 {
+            alone.append(topic, timestamp).await;
+        }
+        let original = alone.partition(topic);
+        let wait_archived = async |groups: &[&str]| {
+            until("the groups are archived", async || {
+                let is_archived = archive(&alone).await && node.archive.behind_since_ms().is_none();
+                let (store, image) = (node.archive.store().await.unwrap(), node.context.metadata.image());
+                let (topics, mut shares) = ([SHARE_GROUP_STATE_ID].into(), ArchivedShares::of([topic]));
+                let search = Search::begin(store, image.cluster_id().unwrap(), &topics, None).await.unwrap();
+                shares.read(&search).await.unwrap();
+                is_archived && shares.snapshots.groups(topic).eq(groups.iter().copied())
+            })
+            .await;
+        };
+        original.reset_share("ahead", 9, None).await.unwrap();
+        original.reset_share("deleted", 1, None).await.unwrap();
+        wait_archived(&["ahead", "deleted"]).await;
+        original.reset_share("working", 2, None).await.unwrap();
+        original.skip_share("working", std::slice::from_ref(&(3..4)), &[]).await.unwrap();
+        original.delete_share("deleted", None).await.unwrap();
+        wait_archived(&["ahead", "working"]).await;
+
+        let request = RestoreRequest {
+            topic: Some("jobs".into()),
+            new_name: Some("copy".into()),
+            ..Default::default()
+        };
+        let copy = restore(&alone, request.clone()).await;
+        let state = |group| {
+            copy.share_state(group).map(|it| (it.start_offset(), it.lag(0..5), it.discarded().count()))
+        };
+        assert_eq!(state("working"), Some((Some(2), Some(2), 1)));
+        assert_eq!(state("ahead"), Some((Some(5), Some(0), 0)));
+        assert_eq!(state("deleted"), None);
+
+        // The first byte is the version of the format. Replicas of earlier releases stop at a version that they do not know.
+        let cluster = node.context.metadata.image().cluster_id().map(str::to_owned);
+        for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 1)] {
+            let other = TestNode::start(|config| {
+                archived_in(dir.path())(config);
+                config.newest_feature_level = Some(level);
+            })
+            .await;
+            let request = RestoreRequest { cluster: cluster.clone(), ..request.clone() };
+            let state = restore(&other, request).await.share_state("working").unwrap();
+            assert_eq!(
+                (state.to_bytes()[0], state.start_offset(), state.discarded().count()),
+                (version, Some(2), 1)
+            );
+            other.stop().await;
+        }
+        alone.stop().await;
+    }
+}

@@ -1,0 +1,155 @@
+//! The ACLs that limit a caller who is bound to a Kafka principal.
+
+use std::net::IpAddr;
+use std::sync::{Arc, Weak};
+
+use chronik_acl::{Authorizer, CLUSTER_NAME, Operation, ResourceType, Who, host_text};
+use chronik_admin_types::v1::partition_named;
+
+use super::denial;
+use super::errors::ServiceError;
+
+/// A bound caller, and the ACLs that were in force when its request began. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct AclView {
+    authorizer: Arc<Authorizer>,
+    principal: Arc<str>,
+    key_id: Arc<str>,
+    address: IpAddr,
+    /// The address in the form that ACLs have.
+    host: Arc<str>,
+}
+
+/// Compares equal for views of the same principal, address and ACLs. It does not keep the ACLs in memory.
+#[derive(Clone)]
+pub struct ViewId(Weak<Authorizer>, Arc<str>, IpAddr);
+
+impl PartialEq for ViewId {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.ptr_eq(&other.0) && (&self.1, self.2) == (&other.1, other.2)
+    }
+}
+
+tokio::task_local! {
+    static VIEW: AclView;
+}
+
+impl AclView {
+    /// The view of the running handler's caller. `None` if the caller is unbound, and outside of a handler, so a
+    /// spawned task must be given the view.
+    pub fn current() -> Option<Self> {
+        VIEW.try_with(Clone::clone).ok()
+    }
+
+    /// Runs a handler with this view.
+    pub async fn scope<T>(self, handler: impl Future<Output = T>) -> T {
+        VIEW.scope(self, handler).await
+    }
+
+    /// Creates the view of a key that is bound to `principal` and used from `address`.
+    pub fn new(authorizer: Arc<Authorizer>, principal: &str, key_id: &str, address: IpAddr) -> Self {
+        let host = host_text(address).into();
+        Self { authorizer, principal: principal.into(), key_id: key_id.into(), address, host }
+    }
+
+    /// Takes over the node's current ACLs, and returns whether they have changed.
+    pub fn renew(&mut self, newest: Option<Arc<Authorizer>>) -> bool {
+        // If ACLs are no longer enforced, the last ones apply until the admin API ends the stream.
+        let newer = newest.filter(|newest| !Arc::ptr_eq(newest, &self.authorizer));
+        newer.map(|newer| self.authorizer = newer).is_some()
+    }
+
+    /// Identifies the principal, the address and the ACLs.
+    pub fn id(&self) -> ViewId {
+        ViewId(Arc::downgrade(&self.authorizer), self.principal.clone(), self.address)
+    }
+
+    /// The id of the caller's key.
+    pub fn key_id(&self) -> &str {
+        &self.key_id
+    }
+
+    /// The address of the caller.
+    pub fn address(&self) -> IpAddr {
+        self.address
+    }
+
+    /// The ACLs.
+    pub fn authorizer(&self) -> &Authorizer {
+        &self.authorizer
+    }
+
+    /// The caller's principal and host.
+    pub fn who(&self) -> Who<'_> {
+        Who { principal: &self.principal, host: &self.host }
+    }
+
+    /// Whether the ACLs allow the operation.
+    pub fn may(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
+        self.authorizer.may(&self.who(), operation, kind, name)
+    }
+
+    /// Whether the ACLs allow the operation on the cluster.
+    pub fn may_on_cluster(&self, operation: Operation) -> bool {
+        self.may(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Whether the caller may describe the topic.
+    pub fn sees_topic(&self, name: &str) -> bool {
+        self.may(Operation::Describe, ResourceType::Topic, name)
+    }
+
+    /// Whether the caller may describe the topic of a partition such as `orders-3`.
+    pub fn sees_partition(&self, name: &str) -> bool {
+        partition_named(name).is_some_and(|(topic, _)| self.sees_topic(topic))
+    }
+
+    /// Whether the caller may describe the group.
+    pub fn sees_group(&self, name: &str) -> bool {
+        self.may(Operation::Describe, ResourceType::Group, name)
+    }
+
+    /// Whether the caller may describe the transactional id.
+    pub fn sees_transaction(&self, id: &str) -> bool {
+        self.may(Operation::Describe, ResourceType::TransactionalId, id)
+    }
+
+    /// Whether a Kafka client with this principal is one of the caller's own.
+    pub fn is_own_client(&self, principal: Option<&str>) -> bool {
+        principal == Some(&*self.principal)
+    }
+
+    /// Whether a preview may name this dependant. A client is the `User` of its principal, and a link or a restore
+    /// is the `Cluster`, which is always hidden.
+    pub fn sees(&self, kind: ResourceType, name: &str) -> bool {
+        match kind {
+            ResourceType::User => name == &*self.principal || name.strip_prefix("Key:") == Some(&self.key_id),
+            ResourceType::Cluster => false,
+            _ => self.may(Operation::Describe, kind, name),
+        }
+    }
+
+    /// How an administrator can allow an operation that the ACLs deny.
+    pub fn remedy(&self, operation: Operation, kind: ResourceType, name: &str) -> String {
+        denial::explain(self, operation, kind, name).1
+    }
+
+    /// Rejects an operation that the ACLs do not allow.
+    pub fn require(&self, operation: Operation, kind: ResourceType, name: &str) -> Result<(), ServiceError> {
+        if self.may(operation, kind, name) {
+            Ok(())
+        } else {
+            Err(denial::by_acls(self, operation, kind, name))
+        }
+    }
+
+    /// Rejects an operation on the cluster that the ACLs do not allow.
+    pub fn require_on_cluster(&self, operation: Operation) -> Result<(), ServiceError> {
+        self.require(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+}
+
+/// Whether the running handler's caller is unbound, or its view passes the test.
+pub fn is_allowed(test: impl FnOnce(&AclView) -> bool) -> bool {
+    VIEW.try_with(test).unwrap_or(true)
+}

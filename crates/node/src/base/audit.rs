@@ -1,0 +1,237 @@
+//! Records the changes and denied requests of Kafka clients in the audit log. The admin API writes to the
+//! same log.
+//!
+//! Successful changes get an entry each. Rejected requests are counted for a minute and share an entry, because a client repeats
+//! them at once. Applications delete records all day, so only a client's first deletion in a topic gets an entry at once, and the
+//! others of that minute share one.
+//!
+//! Must never: keep a change from being carried out because it cannot be noted, or let rejected requests displace a change.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_admin_types::v1::AuditEntry;
+use kafka_protocol::error::ResponseError;
+use parking_lot::Mutex;
+
+use chronik_history::exact::{self, BySubject};
+use chronik_history::{Note, Recorder, Subject, destructive};
+use chronik_kafka::backend::{Failure, Identity};
+use chronik_kafka::{AuditCounter, AuditEvent, Counted};
+
+/// How often the counted requests are written to the audit log.
+pub const COUNTING_INTERVAL: Duration = Duration::from_mins(1);
+/// The most bytes of an object's name that are recorded. A topic's name has up to 249.
+const MAX_OBJECT: usize = 300;
+/// The most pairs of client and topic whose deletions of records are counted. Beyond that, each deletion gets an entry.
+const MAX_DELETERS: usize = 1_000;
+const DELETE_RECORDS: &str = "records.delete";
+
+/// Records the requests of Kafka clients in the audit log. Cheap to clone.
+#[derive(Clone)]
+pub struct Audit {
+    recorder: Arc<Recorder>,
+    /// Counts the requests that Kafka clients repeat.
+    pub counter: Arc<AuditCounter>,
+    /// For each client and topic, how many successful deletions of records followed the first one of this minute.
+    deletions: Arc<Mutex<HashMap<(Identity, String), u64>>>,
+}
+
+impl Audit {
+    pub fn new(recorder: Arc<Recorder>) -> Self {
+        Self { recorder, counter: Arc::default(), deletions: Arc::default() }
+    }
+
+    /// Begins the entry of a change that a Kafka client is about to make. [`Audit::end`] completes the entry.
+    pub fn note(&self, by: &Identity, action: &str, mut object: String, dry_run: bool) -> Note {
+        object.truncate(object.floor_char_boundary(MAX_OBJECT));
+        self.note_entry(AuditEntry { dry_run, ..entry(by, action, object) })
+    }
+
+    /// Completes the entry of a change with its result. A change that was rejected is only counted.
+    pub fn end(&self, note: Note, error: Option<ResponseError>) {
+        match error {
+            None => note.end("ok"),
+            // The change may still be carried out, so it keeps its own entry.
+            Some(ResponseError::RequestTimedOut) => note.end(outcome(error)),
+            error => self.count(note, error),
+        }
+    }
+
+    /// Completes the entries of a change that is made as a whole or not at all.
+    pub fn end_all<T>(&self, notes: Vec<Note>, result: &Result<T, Failure>) {
+        for note in notes {
+            self.end(note, result.as_ref().err().map(|failure| failure.error));
+        }
+    }
+
+    /// Waits for a change of several subjects, and adds the exact values of each subject to its entry.
+    pub async fn track<T>(notes: Vec<(Note, Subject)>, change: impl Future<Output = T>) -> (Vec<Note>, T) {
+        let (result, exact) = exact::collect(change).await;
+        let mut exact = BySubject::new(exact);
+        let notes = notes.into_iter().map(|(mut note, subject)| {
+            note.set_exact(exact.take(subject));
+            note
+        });
+        (notes.collect(), result)
+    }
+
+    /// Counts a request that was rejected before its entry began.
+    pub fn reject(&self, by: &Identity, action: &str, object: String, error: ResponseError) {
+        let (by, action) = (by.clone(), action.to_owned());
+        self.counter.note(AuditEvent { by, action, object, result: outcome(Some(error)) });
+    }
+
+    /// Drops the entry and counts the request instead.
+    fn count(&self, note: Note, error: Option<ResponseError>) {
+        let AuditEntry { principal, host, action, object, .. } = note.withdraw();
+        let by = Identity { principal: principal.into(), host: host.into() };
+        self.counter.note(AuditEvent { by, action, object, result: outcome(error) });
+    }
+
+    /// Waits for a change that a Kafka client has asked for, and records its result.
+    pub async fn audited<T>(
+        &self,
+        by: &Identity,
+        action: &str,
+        object: String,
+        dry_run: bool,
+        change: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        self.audited_values(by, (action, object), None, dry_run, change).await
+    }
+
+    /// Like `audited`, for a change that sets the values with these names; `None` if the names are not known.
+    pub async fn audited_values<T>(
+        &self,
+        by: &Identity,
+        (action, object): (&str, String),
+        names: Option<Vec<String>>,
+        dry_run: bool,
+        change: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let mut note = self.note(by, action, object, dry_run);
+        if let Some(names) = names {
+            note.sets(names);
+        }
+        let ((result, mut exact), hazards) = destructive::collect(exact::collect(change)).await;
+        note.add_hazards(hazards);
+        note.set_exact(exact.pop());
+        self.end(note, result.as_ref().err().map(|failure| failure.error));
+        result
+    }
+
+    /// Records `DeleteRecords` on a partition of the topic.
+    pub async fn delete_records(
+        &self,
+        by: &Identity,
+        topic: &str,
+        deletion: impl Future<Output = Result<i64, Failure>>,
+    ) -> Result<i64, ResponseError> {
+        let object = format!("topic {topic}");
+        let note = self.note(by, DELETE_RECORDS, object.clone(), false);
+        let deleted = deletion.await.map_err(|failure| failure.error);
+        if deleted.is_ok() && self.count_repeated_deletion(by, object) {
+            note.withdraw();
+        } else {
+            self.end(note, deleted.err());
+        }
+        deleted
+    }
+
+    /// Counts a deletion if the client's first one of this minute has an entry already. Returns whether it was counted.
+    fn count_repeated_deletion(&self, by: &Identity, object: String) -> bool {
+        let (mut deletions, key) = (self.deletions.lock(), (by.clone(), object));
+        if let Some(times) = deletions.get_mut(&key) {
+            *times += 1;
+            return true;
+        }
+        if deletions.len() < MAX_DELETERS {
+            deletions.insert(key, 0);
+        }
+        false
+    }
+
+    /// Begins the entry of a change that no Kafka client has asked for.
+    pub fn note_entry(&self, entry: AuditEntry) -> Note {
+        Note::begin(Some(self.recorder.clone()), entry)
+    }
+
+    /// Writes the requests that were counted since the last call to the audit log.
+    pub fn note_counted(&self) {
+        let Counted { by_event, others } = self.counter.take();
+        let write = |times, result: &str, entry| {
+            let entry = AuditEntry { times: Some(times), ..entry };
+            self.note_entry(entry).end(result);
+        };
+        let deletions = std::mem::take(&mut *self.deletions.lock());
+        for ((by, object), times) in deletions.into_iter().filter(|(_, times)| *times > 0) {
+            write(times, "ok", entry(&by, DELETE_RECORDS, object));
+        }
+        for (AuditEvent { by, action, object, result }, times) in by_event {
+            write(times, &result, entry(&by, &action, object));
+        }
+        if others > 0 {
+            let object = "further requests of this minute".to_owned();
+            write(others, "various", AuditEntry { object, ..AuditEntry::default() });
+        }
+    }
+}
+
+fn entry(by: &Identity, action: &str, object: String) -> AuditEntry {
+    let (principal, host) = (by.principal.to_string(), by.host.to_string());
+    AuditEntry { principal, host, action: action.to_owned(), object, ..AuditEntry::default() }
+}
+
+/// `ok`, or the name of the error in the manner of the admin API: `topic_already_exists`.
+fn outcome(error: Option<ResponseError>) -> String {
+    let Some(error) = error else { return "ok".to_owned() };
+    let camel_case = format!("{error:?}");
+    let mut name = String::with_capacity(2 * camel_case.len());
+    for letter in camel_case.chars() {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_node::TestNode;
+    use chronik_history::{Entry, Wanted};
+    use chronik_kafka::backend::{Backend, TopicRef};
+
+    fn alice() -> Identity {
+        Identity { principal: "User:alice".into(), host: "10.0.0.1".into() }
+    }
+
+    #[tokio::test]
+    async fn changes_are_noted_one_by_one_and_what_came_to_nothing_is_counted() {
+        let alone = TestNode::start(|_| {}).await;
+        let node = alone.node();
+        alone.topic("orders", "-1").await;
+        let topics = ["orders", "payments", "payments"].map(|name| TopicRef::Name(name.to_owned()));
+        node.delete_topics(alice(), topics.to_vec(), Duration::from_secs(10)).await;
+        node.audit.note_counted();
+
+        let fits = Box::new(
+            |entry: &Entry| matches!(entry, Entry::Change(change) if change.action == "topic.delete"),
+        );
+        let recalled = node.history.recall(Wanted { since_ms: None, until_ms: None, limit: 10, fits }).await;
+        let mut changes: Vec<_> = recalled.entries.into_iter().filter_map(Entry::into_change).collect();
+        changes.sort_by(|a, b| a.object.cmp(&b.object));
+        let [orders, payments] = &changes[..] else { panic!("{changes:?}") };
+        for entry in [orders, payments] {
+            let by = (&*entry.principal, &*entry.host, &*entry.key_id, &*entry.action);
+            assert_eq!(by, ("User:alice", "10.0.0.1", "", "topic.delete"));
+        }
+        assert_eq!((&*orders.object, &*orders.result, orders.times), ("topic orders", "ok", None));
+        let counted = (&*payments.object, &*payments.result, payments.times);
+        assert_eq!(counted, ("topic payments", "unknown_topic_or_partition", Some(2)));
+        alone.stop().await;
+    }
+}

@@ -1,0 +1,47 @@
+//! The call by which a node asks another for its report.
+
+use bytes::Bytes;
+use prost::Message;
+
+use chronik_cluster::calls::{self, Call, Caller, Method};
+use chronik_metadata::BrokerId;
+use chronik_status::{NodeReport, NodeReportRequest};
+
+/// Asks a node for its report. Request and reply are protobuf, because a report of thousands of groups is asked for every second.
+pub struct NodeReportCall(pub(crate) NodeReportRequest);
+
+impl Call for NodeReportCall {
+    const METHOD: Method = Method::Survey;
+    /// An encoded [`chronik_status::NodeReport`]. It is encoded and decoded where the CPU time for that is
+    /// counted.
+    type Reply = Bytes;
+
+    fn encode(self) -> Result<calls::Message, String> {
+        Ok(calls::Message { header: self.0.encode_to_vec().into(), body: Vec::new() })
+    }
+
+    /// A request that cannot be decoded counts as a request for everything.
+    fn decode(message: calls::Message) -> Result<Self, String> {
+        Ok(Self(NodeReportRequest::decode(message.header).unwrap_or_default()))
+    }
+
+    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+
+    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+}
+
+/// Returns the node's report without its groups; `None` if it does not respond.
+pub async fn brief_report(caller: &Caller, node: BrokerId) -> Option<NodeReport> {
+    let request = NodeReportRequest { without_groups: true, ..NodeReportRequest::default() };
+    let report = caller.call(node, NodeReportCall(request)).await.ok()?;
+    NodeReport::decode(report).ok()
+}
+
+/// Returns the clock of the node's machine from its report, in ms since the epoch.
+pub async fn reported_clock_ms(caller: &Caller, node: BrokerId) -> Option<i64> {
+    Some(brief_report(caller, node).await?.now_ms)
+}

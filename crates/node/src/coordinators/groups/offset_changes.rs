@@ -1,0 +1,306 @@
+//! Sets, copies and restores the offsets of a group for operators, through the group's coordinator. A group that does
+//! not exist is created by its first offsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::base::acl_view::AclView;
+use chronik_admin_types::v1::{
+    ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
+};
+use chronik_cluster::calls::Timeouts;
+use chronik_coordinator::GroupReport;
+use chronik_history::ExactChange;
+use chronik_history::exact::{self, Committed, OffsetsRevision};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
+use chronik_util::units::count;
+
+use super::bounds::raft_group;
+use super::offsets::{Bounds, unread};
+use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator, require_empty};
+use super::revisions::{Offset, OffsetsCall, OffsetsReply};
+use super::{ConsumerGroups, visible};
+use crate::base::errors::{
+    ServiceError, already_undone, conflict, invalid, leaderless, shortened, topic_named, topic_replaced,
+};
+
+impl ConsumerGroups {
+    pub async fn delete_group(&self, group: String, dry_run: bool) -> Result<GroupAnswer, ServiceError> {
+        let report = self.whole_group_report(&group).await?;
+        require_empty(&report)?;
+        let offsets = if report.is_share_group {
+            format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
+        } else {
+            count(report.offsets.len() as u64, "committed offset")
+        };
+        let caveat = match visible::hidden_partitions(&report) {
+            0 => String::new(),
+            hidden => format!(
+                "; this includes {} of hidden topics, so the caller cannot undo it",
+                count(hidden, "partition")
+            ),
+        };
+        if dry_run {
+            let message = format!("group '{group}' and its {offsets} would be deleted{caveat}");
+            return Ok(GroupAnswer { group, message });
+        }
+        if self.tracks_offsets() && !report.is_share_group {
+            self.revise(&group, OffsetsCall::Delete).await?;
+        } else {
+            self.change_group(&group, GroupQuery::Delete(group.clone())).await?;
+        }
+        Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted{caveat}"), group })
+    }
+
+    /// The report of a group that is about to get new offsets in these topics; `None` if it does not exist and may be
+    /// created.
+    pub(super) async fn offsets_to_replace(
+        &self,
+        group: &str,
+        may_create: bool,
+        topics: Option<&[String]>,
+    ) -> Result<Option<GroupReport>, ServiceError> {
+        match self.group_report(group).await {
+            Ok(mut report) => {
+                require_empty(&report)?;
+                self.add_start_offsets(&mut report, topics).await?;
+                Ok(Some(report))
+            }
+            Err(error) if error.code != "unknown_group" => Err(error),
+            Err(_) if may_create && !group.is_empty() => Ok(None),
+            Err(error) => {
+                let remedy = format!("{}; to create the group, name its topics with --topic", error.remedy);
+                Err(ServiceError { remedy, ..error })
+            }
+        }
+    }
+
+    /// Commits offsets for a group without members.
+    pub(super) async fn store_offsets(
+        &self,
+        group: &str,
+        offsets: Vec<Offset>,
+        is_share_group: bool,
+    ) -> Result<(), ServiceError> {
+        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
+        // The coordinator may have just been elected.
+        self.find_group(group, UNTIL_READY).await?;
+        if self.tracks_offsets() && !is_share_group {
+            return self.revise(group, OffsetsCall::Set(offsets)).await;
+        }
+        let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
+        let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
+        self.change_group(group, query(group.to_owned(), offsets.collect())).await.map(drop)
+    }
+
+    pub async fn copy_offsets(
+        &self,
+        group: String,
+        CopyOffsetsRequest { source, topics, dry_run, .. }: CopyOffsetsRequest,
+    ) -> Result<OffsetsReport, ServiceError> {
+        if source == group || group.is_empty() {
+            let detail = "the target group must have a name, and must differ from the source";
+            return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
+        }
+        let image = self.context.metadata.image();
+        let (offsets, finished) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
+        let existing = self.offsets_to_replace(&group, true, topics.as_deref()).await?;
+        let committed: BTreeMap<(&str, i32), i64> = existing
+            .iter()
+            .flat_map(|report| &report.offsets)
+            .map(|(topic, p, offset)| ((topic.as_str(), *p), *offset))
+            .collect();
+        let bounds =
+            self.bounds_of(&image, offsets.iter().map(|(topic, p, ..)| (topic.as_str(), *p)).collect()).await;
+        let mut changes = Vec::with_capacity(offsets.len());
+        for (topic, partition, to, _) in &offsets {
+            let at = (topic.as_str(), *partition);
+            let from = committed.get(&at).copied();
+            let skipped = match (from.filter(|from| from < to), bounds.get(&at)) {
+                (None, _) => 0,
+                (Some(from), Some(bounds)) => unread(from, bounds.log_start, *to),
+                (Some(_), None) => return Err(leaderless(&format!("{topic}-{partition}"))),
+            };
+            let (topic, partition, to) = (topic.clone(), *partition, *to);
+            changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
+        }
+        if !dry_run {
+            let is_share_group = existing.as_ref().map_or(finished.is_some(), |report| report.is_share_group);
+            self.store_offsets(&group, offsets, is_share_group).await?;
+        }
+        let repeated = Some(finished.unwrap_or(0));
+        Ok(OffsetsReport {
+            group,
+            changes,
+            creates_group: existing.is_none(),
+            repeated,
+            ..OffsetsReport::default()
+        })
+    }
+
+    /// If the source is a share group, this also returns the number of finished records after its start offsets.
+    async fn offsets_to_copy(
+        &self,
+        image: &MetadataImage,
+        source: &str,
+        topics: Option<Vec<String>>,
+    ) -> Result<(Vec<Offset>, Option<u64>), ServiceError> {
+        if !self.tracks_offsets() {
+            let detail = format!(
+                "copying offsets needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
+                image.level()
+            );
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
+            ));
+        }
+        let (mut report, mut finished) = (self.group_report(source).await?, None);
+        let mut offsets = if report.is_share_group {
+            finished = Some(self.add_start_offsets(&mut report, topics.as_deref()).await?);
+            report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
+        } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch).await? {
+            offsets
+        } else {
+            return Err(no_coordinator());
+        };
+        offsets.retain(|(topic, ..)| crate::base::acl_view::is_allowed(|view| view.sees_topic(topic)));
+        let nothing = |place: &str| {
+            let is_partial = place.is_empty() && AclView::current().is_some();
+            let place = if is_partial { " in the topics that the caller may describe" } else { place };
+            let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
+            conflict("nothing_committed", detail, "see chronikctl group describe")
+        };
+        if let Some(topics) = topics {
+            let wanted: BTreeSet<String> = topics.into_iter().collect();
+            offsets.retain(|(topic, ..)| wanted.contains(topic));
+            let found: BTreeSet<&String> = offsets.iter().map(|(topic, ..)| topic).collect();
+            if let Some(missing) = wanted.iter().find(|topic| !found.contains(topic)) {
+                return Err(nothing(&format!(" in topic {}", topic_named(image, missing)?.name)));
+            }
+        }
+        if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, finished)) }
+    }
+
+    /// Restores the offsets that a change replaced, unless one of them has changed since.
+    pub async fn revert_offsets(
+        &self,
+        revision: &OffsetsRevision,
+        dry_run: bool,
+    ) -> Result<UndoResult, ServiceError> {
+        let (image, group) = (self.context.metadata.image(), &revision.group);
+        if let Some(gone) =
+            revision.topics.iter().find(|it| image.topic(&it.topic).is_none_or(|t| t.id != it.id))
+        {
+            return Err(topic_replaced(&image, &gone.topic));
+        }
+        if !self.tracks_offsets() {
+            let detail = format!(
+                "undo needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
+                image.level()
+            );
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
+            ));
+        }
+        self.find_group(group, UNTIL_READY).await?;
+        let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
+        let reverted = match self.call(group, call).await? {
+            OffsetsReply::Revised(reverted) if reverted.topics.is_empty() => {
+                return Err(already_undone(&format!("group {}", shortened(group))));
+            }
+            OffsetsReply::Revised(reverted) => reverted,
+            OffsetsReply::ChangedSince { partition, expected, found } => {
+                let (expected, found) = (offset_text(expected.as_ref()), offset_text(found.as_ref()));
+                let detail = if expected == found {
+                    format!("the metadata of the offset of {partition} has changed since")
+                } else {
+                    format!("the offset of {partition} has changed since: expected {expected}, found {found}")
+                };
+                return Err(conflict("changed_since", detail, "use chronikctl group reset-offsets"));
+            }
+            OffsetsReply::Fetched(_) | OffsetsReply::Subscribed => return Err(no_coordinator()),
+        };
+        let changes = reverted.offsets().map(|(topic, partition, old, new)| ChangedValue {
+            name: format!("{topic}-{partition}"),
+            old: Some(offset_text(old)),
+            new: Some(offset_text(new)),
+        });
+        let (changes, warnings) = (changes.collect(), self.warnings(&image, &reverted).await);
+        if !dry_run {
+            exact::report(ExactChange::Offsets(reverted));
+        }
+        Ok(UndoResult { changes, warnings, destructive: true, ..UndoResult::default() })
+    }
+
+    /// What the group will not read after a change of its offsets.
+    async fn warnings(&self, image: &MetadataImage, revision: &OffsetsRevision) -> Vec<String> {
+        let bounds =
+            self.bounds_of(image, revision.offsets().map(|(topic, p, ..)| (topic, p)).collect()).await;
+        let (mut skipped, mut deleted, mut unknown) = (0_i64, 0, 0);
+        for (topic, partition, old, new) in revision.offsets() {
+            let Some((to, _)) = new else { continue };
+            unknown += u64::from(!bounds.contains_key(&(topic, partition)));
+            let log_start = bounds.get(&(topic, partition)).map_or(0, |bounds| bounds.log_start);
+            skipped = skipped.saturating_add(old.map_or(0, |(from, _)| unread(*from, log_start, *to)));
+            deleted += u64::from(*to < log_start);
+        }
+        let mut warnings = Vec::new();
+        if skipped > 0 {
+            warnings
+                .push(format!("The group skips {} that it has not read.", count(skipped as u64, "record")));
+        }
+        if deleted > 0 {
+            let partitions = count(deleted, "partition");
+            warnings.push(format!(
+                "In {partitions}, the offset is below the log start: auto.offset.reset applies."
+            ));
+        }
+        if unknown > 0 {
+            let partitions = count(unknown, "partition");
+            warnings.push(format!("In {partitions}, no leader confirms that the records still exist."));
+        }
+        warnings
+    }
+
+    /// The bounds of these partitions, as far as their leaders respond.
+    pub(super) async fn bounds_of<'t>(
+        &self,
+        image: &MetadataImage,
+        partitions: Vec<(&'t str, i32)>,
+    ) -> BTreeMap<(&'t str, i32), Bounds> {
+        let groups: Vec<_> =
+            partitions.iter().filter_map(|(topic, p)| raft_group(image, topic, *p)).collect();
+        let (bounds, _unknown) = self.confirmed_bounds(&groups, Timeouts::DEFAULT).await.split();
+        partitions
+            .into_iter()
+            .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))
+            .collect()
+    }
+
+    /// Whether every coordinator understands [`OffsetsCall`].
+    fn tracks_offsets(&self) -> bool {
+        self.context.metadata.image().level() >= REVISION_LEVEL
+    }
+
+    /// Changes offsets, and reports the replaced ones to the audit log.
+    async fn revise(&self, group: &str, call: OffsetsCall) -> Result<(), ServiceError> {
+        if let OffsetsReply::Revised(revision) = self.call(group, call).await? {
+            exact::report(ExactChange::Offsets(revision));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn call(&self, group: &str, call: OffsetsCall) -> Result<OffsetsReply, ServiceError> {
+        match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call)).await? {
+            GroupReply::Offsets(reply) => Ok(reply),
+            _ => Err(no_coordinator()),
+        }
+    }
+}
+
+fn offset_text(committed: Option<&Committed>) -> String {
+    committed.map_or_else(|| "none".to_owned(), |(offset, _)| offset.to_string())
+}

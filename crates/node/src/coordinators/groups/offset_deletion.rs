@@ -1,0 +1,66 @@
+//! Deletes the committed offsets of a group in one topic for an operator, under the rules of Kafka's `OffsetDelete`.
+
+use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
+use chronik_history::{ExactChange, exact};
+use chronik_metadata::OFFSET_DELETION_LEVEL;
+
+use super::ConsumerGroups;
+use super::offsets::unread;
+use super::queries::no_coordinator;
+use super::revisions::{OffsetsCall, OffsetsReply};
+use crate::base::errors::{ServiceError, conflict, shortened, topic_named};
+
+impl ConsumerGroups {
+    pub async fn delete_topic_offsets(
+        &self,
+        group: String,
+        DeleteOffsetsRequest { topic, dry_run, .. }: DeleteOffsetsRequest,
+    ) -> Result<DeletedOffsets, ServiceError> {
+        let report = self.group_report(&group).await?;
+        let (image, name) = (self.context.metadata.image(), shortened(&group));
+        if image.level() < OFFSET_DELETION_LEVEL {
+            let detail = format!(
+                "deleting offsets needs feature level {OFFSET_DELETION_LEVEL}, and the cluster is at level {}",
+                image.level()
+            );
+            return Err(conflict(
+                "feature_level_too_low",
+                detail,
+                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
+            ));
+        }
+        if report.is_share_group {
+            let detail = format!("group '{name}' is a share group, which has no committed offsets");
+            return Err(conflict("nothing_committed", detail, "use kafka-share-groups --delete-offsets"));
+        }
+        // The leaders are queried first, so that no delay separates the change from its audit entry.
+        let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
+        let bounds = self.bounds_of(&image, partitions.collect()).await;
+        let revision =
+            match self.call(&group, OffsetsCall::DeleteTopic { topic: topic.clone(), dry_run }).await? {
+                OffsetsReply::Revised(revision) if revision.topics.is_empty() => {
+                    let topic = &topic_named(&image, &topic)?.name;
+                    let detail = format!("group '{name}' has no committed offsets in topic {topic}");
+                    return Err(conflict("nothing_committed", detail, "see chronikctl group describe"));
+                }
+                OffsetsReply::Revised(revision) => revision,
+                OffsetsReply::Subscribed => {
+                    let detail = format!("a member of group '{name}' is subscribed to topic {topic}");
+                    let remedy = "remove the topic from the consumers' subscription, or stop them";
+                    return Err(conflict("group_subscribed", detail, remedy));
+                }
+                OffsetsReply::Fetched(_) | OffsetsReply::ChangedSince { .. } => return Err(no_coordinator()),
+            };
+        let offsets = revision.offsets().filter_map(|(topic, partition, old, _)| {
+            let committed = old?.0;
+            let lag =
+                bounds.get(&(topic, partition)).map(|it| unread(committed, it.log_start, it.high_watermark));
+            Some(DeletedOffset { partition, committed, lag })
+        });
+        let offsets = offsets.collect();
+        if !dry_run {
+            exact::report(ExactChange::Offsets(revision));
+        }
+        Ok(DeletedOffsets { group, topic, dry_run, offsets })
+    }
+}

@@ -1,0 +1,167 @@
+//! Resets of offsets: which partitions they concern, and where they take them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chronik_admin_types::v1::{OffsetChange, OffsetsReport, ResetOffsetsRequest, ResetTo};
+use chronik_cluster::calls::Timeouts;
+use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
+use chronik_metadata::MetadataImage;
+use chronik_raft::GroupId;
+
+use super::ConsumerGroups;
+use super::bounds::raft_group;
+use super::offsets::{Destination, destination, unread};
+use crate::base::errors::{
+    ServiceError, conflict, invalid, leaderless, partition_named, topic_named, unavailable,
+};
+use crate::data::records::Pipeline;
+
+impl ConsumerGroups {
+    pub async fn reset_offsets(
+        &self,
+        group: String,
+        request: ResetOffsetsRequest,
+    ) -> Result<OffsetsReport, ServiceError> {
+        let existing =
+            self.offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref()).await?;
+        let committed = existing.as_ref().map_or(&[][..], |report| &report.offsets);
+        let changes = self.plan_reset(&group, committed, &request).await?;
+        if !request.dry_run && !changes.is_empty() {
+            let offsets =
+                changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
+            self.store_offsets(
+                &group,
+                offsets,
+                existing.as_ref().is_some_and(|report| report.is_share_group),
+            )
+            .await?;
+        }
+        Ok(OffsetsReport {
+            creates_group: existing.is_none() && !changes.is_empty(),
+            group,
+            changes,
+            ..OffsetsReport::default()
+        })
+    }
+
+    /// Returns where a reset takes the offsets of a group that has committed these.
+    pub(super) async fn plan_reset(
+        &self,
+        group: &str,
+        committed: &[(String, i32, i64)],
+        request: &ResetOffsetsRequest,
+    ) -> Result<Vec<OffsetChange>, ServiceError> {
+        let (image, to) = (self.context.metadata.image(), request.to);
+        let selected =
+            selection(&image, committed, request.topics.as_deref(), request.partitions.as_deref(), to)?;
+        let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
+        let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
+        let mut changes = Vec::with_capacity(selected.len());
+        let (image, bounds) = (&image, &bounds);
+        let found = chronik_util::concurrently(selected, |one| async move {
+            let found = match to {
+                ResetTo::TimestampMs(time) if bounds.contains_key(&one.group) => {
+                    self.offset_at(image, &one, time).await
+                }
+                _ => Ok(None),
+            };
+            (one, found)
+        });
+        for (one, found) in found.await {
+            let name = format!("{}-{}", one.topic, one.partition);
+            let known = *bounds.get(&one.group).ok_or_else(|| leaderless(&name))?;
+            let Some(Destination { offset, out_of_range }) = destination(to, one.committed, known, found?)
+            else {
+                let detail = format!("group '{group}' has no committed offset for {name} to shift");
+                return Err(conflict(
+                    "nothing_committed",
+                    detail,
+                    "reset it to earliest, latest or an offset",
+                ));
+            };
+            changes.push(OffsetChange {
+                topic: one.topic,
+                partition: one.partition,
+                from: one.committed,
+                to: offset,
+                skipped: one.committed.map_or(0, |committed| unread(committed, known.log_start, offset)),
+                out_of_range,
+            });
+        }
+        Ok(changes)
+    }
+
+    /// The offset of the first record at or after a time; nothing if there is none.
+    async fn offset_at(
+        &self,
+        image: &MetadataImage,
+        one: &Selected,
+        time: i64,
+    ) -> Result<Option<i64>, ServiceError> {
+        let info = self.topics.topic_info(topic_named(image, &one.topic)?);
+        let query = OffsetQuery {
+            partition: one.partition,
+            spec: OffsetSpec::Timestamp(time),
+            current_leader_epoch: None,
+            read_committed: false,
+        };
+        match self.records.list_offset(&Pipeline::default(), &info, query).await {
+            Ok(found) => Ok((found.offset >= 0).then_some(found.offset)),
+            Err(e) => {
+                let detail = format!("the offset in {}-{} was not found: {e}", one.topic, one.partition);
+                Err(unavailable("leaderless", detail, "see chronikctl health, and try again"))
+            }
+        }
+    }
+}
+
+/// A partition whose offset is reset.
+pub(super) struct Selected {
+    pub(super) topic: String,
+    pub(super) partition: i32,
+    group: GroupId,
+    pub(super) committed: Option<i64>,
+}
+
+/// The partitions that a reset is about: those that are named, all of the named topics, or by default those with a committed
+/// offset.
+pub(super) fn selection(
+    image: &MetadataImage,
+    offsets: &[(String, i32, i64)],
+    topics: Option<&[String]>,
+    partitions: Option<&[i32]>,
+    to: ResetTo,
+) -> Result<Vec<Selected>, ServiceError> {
+    let committed: BTreeMap<(&str, i32), i64> =
+        offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
+    let requested: Vec<(&str, i32)> = match (topics, partitions) {
+        (None, None) => {
+            committed.keys().copied().filter(|(t, p)| raft_group(image, t, *p).is_some()).collect()
+        }
+        (Some([topic]), Some(partitions)) => partitions.iter().map(|p| (topic.as_str(), *p)).collect(),
+        (_, Some(_)) => {
+            let detail = "partitions can be specified only with exactly one topic";
+            return Err(invalid("invalid_request", detail, "specify the topic in \"topics\""));
+        }
+        (Some(topics), None) => {
+            let mut all = Vec::new();
+            for topic in topics {
+                let count = topic_named(image, topic)?.partitions.len();
+                let each = (0i32..).take(count).map(|partition| (topic.as_str(), partition));
+                // An offset that was never committed cannot be shifted. The partition was not named, so it is left out without an
+                // error.
+                let wanted =
+                    |at: &(&str, i32)| !matches!(to, ResetTo::ShiftBy(_)) || committed.contains_key(at);
+                all.extend(each.filter(wanted));
+            }
+            all
+        }
+    };
+    let each_once: BTreeSet<(&str, i32)> = requested.into_iter().collect();
+    let select = |(topic, partition): (&str, i32)| {
+        let group = partition_named(image, topic, partition)?.group;
+        let committed = committed.get(&(topic, partition)).copied();
+        Ok(Selected { topic: topic.to_owned(), partition, group, committed })
+    };
+    each_once.into_iter().map(select).collect()
+}

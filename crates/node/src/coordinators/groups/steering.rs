@@ -1,0 +1,404 @@
+//! Pauses running groups and sets their offsets for operators, through the group's coordinator.
+
+use std::collections::BTreeSet;
+
+use chronik_admin_types::v1::{
+    GroupPause, IsolationLevel, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
+    ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
+};
+use chronik_cluster::calls::Timeouts;
+use chronik_coordinator::consumer::SteeringObstacle;
+use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
+use serde::{Deserialize, Serialize};
+
+use super::ConsumerGroups;
+use super::offsets::stuck_on;
+use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
+use super::reset::selection;
+use crate::base::errors::{
+    ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
+};
+use crate::data::record_access::RecordAccess;
+
+/// A change that the coordinator of a running group makes.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) enum SteeringCall {
+    /// Pause or resume these partitions, or the whole group.
+    Pause { partitions: Option<Vec<(String, i32)>>, pauses: bool },
+    /// Set these offsets.
+    SetOffsets(Vec<LiveOffset>),
+}
+
+/// Returns the state of a group as operators see it.
+pub(super) fn state(report: &GroupReport) -> String {
+    match (report.is_paused, report.paused.is_empty()) {
+        (true, _) => PAUSED.to_owned(),
+        (false, false) => PARTLY_PAUSED.to_owned(),
+        (false, true) => report.state.clone(),
+    }
+}
+
+/// Whether a partition of the group is paused.
+pub(super) fn is_paused(report: &GroupReport, topic: &str, partition: i32) -> bool {
+    report.is_paused
+        || report
+            .paused
+            .binary_search_by(|(name, index)| (name.as_str(), *index).cmp(&(topic, partition)))
+            .is_ok()
+}
+
+fn pause_of(report: &GroupReport) -> GroupPause {
+    let name = |(topic, partition): &(String, i32)| format!("{topic}-{partition}");
+    let held: BTreeSet<_> =
+        report.members.iter().flat_map(|member| &member.assignment).chain(&report.revoking).collect();
+    GroupPause {
+        group: report.group.clone(),
+        all: report.is_paused,
+        partitions: report.paused.iter().map(name).collect(),
+        still_held: held
+            .into_iter()
+            .filter(|(topic, partition)| is_paused(report, topic, *partition))
+            .map(name)
+            .collect(),
+    }
+}
+
+impl ConsumerGroups {
+    pub async fn paused(&self, group: &str) -> Result<GroupPause, ServiceError> {
+        let report = self.group_report(group).await?;
+        if report.is_share_group { self.share_pause(report).await } else { Ok(pause_of(&report)) }
+    }
+
+    pub async fn pause(
+        &self,
+        group: &str,
+        request: PauseGroupRequest,
+        pauses: bool,
+    ) -> Result<GroupPause, ServiceError> {
+        let mut report = self.group_report(group).await?;
+        if report.is_share_group {
+            return self.pause_shares(report, request, pauses).await;
+        }
+        if !report.is_consumer_group {
+            return Err(unsteerable(&report));
+        }
+        let partitions = match (request.topics.as_deref(), request.partitions.as_deref()) {
+            (None, None) => None,
+            (topics, partitions) => {
+                let selected =
+                    selection(&self.context.metadata.image(), &[], topics, partitions, ResetTo::Latest)?;
+                Some(selected.into_iter().map(|one| (one.topic, one.partition)).collect::<Vec<_>>())
+            }
+        };
+        let mut paused: BTreeSet<_> = report.paused.drain(..).collect();
+        match &partitions {
+            None => (report.is_paused, paused) = (pauses, BTreeSet::new()),
+            Some(_) if report.is_paused && !pauses => return Err(rejection(group, SteeringError::AllPaused)),
+            Some(_) if report.is_paused => {}
+            Some(selected) if pauses => paused.extend(selected.iter().cloned()),
+            Some(selected) => paused = &paused - &selected.iter().cloned().collect(),
+        }
+        report.paused = paused.into_iter().collect();
+        if !request.dry_run {
+            self.steer(group, SteeringCall::Pause { partitions, pauses }).await?;
+        }
+        Ok(pause_of(&report))
+    }
+
+    pub async fn reset_live_offsets(
+        &self,
+        group: String,
+        request: ResetOffsetsRequest,
+    ) -> Result<OffsetsReport, ServiceError> {
+        let report = match self.group_report(&group).await {
+            Err(error) if error.code == "unknown_group" => return self.reset_offsets(group, request).await,
+            Ok(report) if report.is_share_group && report.members.is_empty() => {
+                return self.reset_offsets(group, request).await;
+            }
+            Ok(report) if report.is_share_group => {
+                return self.reset_running_shares(report, request).await;
+            }
+            found => found?,
+        };
+        check_offsets_can_change(&report)?;
+        let changes = self.plan_reset(&group, &report.offsets, &request).await?;
+        if !request.dry_run {
+            self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_))).await?;
+        }
+        Ok(OffsetsReport { group, changes, creates_group: false, ..OffsetsReport::default() })
+    }
+
+    pub async fn skip(
+        &self,
+        records: &RecordAccess,
+        group: String,
+        request: SkipRecordsRequest,
+    ) -> Result<OffsetsReport, ServiceError> {
+        let mut report = self.group_report(&group).await?;
+        check_offsets_can_change(&report)?;
+        let (topic, partition) = match (request.topic, request.partition) {
+            (Some(topic), Some(partition)) => (topic, partition),
+            (None, None) => self.stuck_partition(&report).await?,
+            _ => {
+                return Err(invalid(
+                    "invalid_request",
+                    "topic and partition belong together",
+                    "give both, or neither",
+                ));
+            }
+        };
+        let mut first = request.from;
+        if report.is_share_group {
+            let window_start = self.prepare_skip(&mut report, &topic, partition).await?;
+            first = first.or(window_start.filter(|_| request.through.is_none()));
+        } else if first.is_some() {
+            let detail = format!(
+                "group '{}' has one offset in each partition, so it cannot keep earlier records",
+                shortened(&group)
+            );
+            return Err(conflict("not_a_share_group", detail, "name the last record to skip with --through"));
+        }
+        if first.zip(request.through).is_some_and(|(first, through)| first > through) {
+            return Err(invalid(
+                "invalid_request",
+                "from is greater than through",
+                "give an ascending range",
+            ));
+        }
+        let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
+        let committed = committed.map_or(-1, |(_, _, offset)| *offset);
+        let from = first.map_or(committed, |first| first.max(committed));
+        if request.through.is_none() {
+            self.check_position_is_known(&group, &topic, partition, from).await?;
+        }
+        let from = from.max(0);
+        let nothing = |why: String| {
+            conflict("nothing_to_skip", format!("{topic}-{partition} {why}"), "see chronikctl group describe")
+        };
+        let through = match request.through {
+            Some(through) if through < from => {
+                return Err(nothing(format!("is committed at offset {from}, which is past {through}")));
+            }
+            Some(through) => through,
+            None => {
+                let mut next = first_record(records, &topic, partition, from).await?;
+                if report.is_share_group && next != Some(from) {
+                    next = self.resolve_gap(&group, (topic.clone(), partition), from, next).await?;
+                }
+                next.ok_or_else(|| nothing("has no unread record".into()))?
+            }
+        };
+        let (topics, partitions, to) =
+            (Some(vec![topic.clone()]), Some(vec![partition]), ResetTo::Offset(through.saturating_add(1)));
+        let reset = ResetOffsetsRequest { topics, partitions, to, dry_run: request.dry_run, reason: None };
+        let mut changes = self.plan_reset(&group, &report.offsets, &reset).await?;
+        if changes.iter().any(|change| change.out_of_range.is_some()) {
+            return Err(nothing(format!("has no offset {through}")));
+        }
+        let mut previewed = request.ranges;
+        let ranges = if let (true, [change]) = (report.is_share_group, &mut *changes) {
+            if request.dry_run && previewed.is_none() {
+                previewed = Some(self.unfinished_ranges(&group, &topic, partition, [from, through]).await?);
+            }
+            change.from = Some(from);
+            self.skip_shares(&group, change, previewed.as_deref(), request.dry_run).await?;
+            previewed
+        } else if previewed.is_some_and(|ranges| ranges.iter().all(|[first, _]| from < *first)) {
+            return Err(rejection(&group, SteeringError::OffsetMoved(topic, partition)));
+        } else {
+            if !request.dry_run {
+                self.apply(&report, &changes, true).await?;
+            }
+            Some(vec![[from, through]])
+        };
+        let (keeps_earlier, ranges) = (from > committed.max(0), ranges.filter(|_| request.dry_run));
+        Ok(OffsetsReport { group, changes, keeps_earlier, ranges, ..OffsetsReport::default() })
+    }
+
+    /// Without a committed offset in the log, a group reads where its `auto.offset.reset` has put it, which may be the end.
+    async fn check_position_is_known(
+        &self,
+        group: &str,
+        topic: &str,
+        partition: i32,
+        committed: i64,
+    ) -> Result<(), ServiceError> {
+        let raft_group = partition_named(&self.context.metadata.image(), topic, partition)?.group;
+        let bounds = self.confirmed_bounds(&[raft_group], Timeouts::DEFAULT).await.complete();
+        let bounds = bounds.map_err(|_| leaderless(&format!("{topic}-{partition}")))?[&raft_group];
+        if committed >= bounds.log_start {
+            return Ok(());
+        }
+        let cause = if committed < 0 { "no committed offset for" } else { "an offset before the start of" };
+        let detail = format!(
+            "group '{}' has {cause} {topic}-{partition}, so its next record is unknown",
+            shortened(group)
+        );
+        Err(conflict("nothing_committed", detail, "name the record's offset with --through"))
+    }
+
+    async fn stuck_partition(&self, report: &GroupReport) -> Result<(String, i32), ServiceError> {
+        let group = &report.group;
+        let detail = self.describe_group(group).await?;
+        // The operator may know that a consumer which keeps fetching hangs.
+        let waiting = detail
+            .partitions
+            .iter()
+            .filter(|p| detail.share.is_none() && !is_paused(report, &p.topic, p.partition));
+        let name = detail.summary.stuck_on.or_else(|| stuck_on(waiting, chronik_cluster::now_ms()));
+        let stuck =
+            detail.partitions.into_iter().find(|p| name == Some(format!("{}-{}", p.topic, p.partition)));
+        stuck.map(|stuck| (stuck.topic, stuck.partition)).ok_or_else(|| {
+            conflict(
+                "not_stuck",
+                format!("group '{}' is not stuck on any partition", shortened(group)),
+                "name the partition, such as orders-3",
+            )
+        })
+    }
+
+    /// Stores new offsets. If they are `relative` to the committed ones, those must not have changed.
+    async fn apply(
+        &self,
+        report: &GroupReport,
+        changes: &[OffsetChange],
+        relative: bool,
+    ) -> Result<(), ServiceError> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        if !report.is_consumer_group {
+            let offsets = changes
+                .iter()
+                .map(|change| (change.topic.clone(), change.partition, change.to, String::new()));
+            return self.store_offsets(&report.group, offsets.collect(), false).await;
+        }
+        let live = |change: &OffsetChange| LiveOffset {
+            topic: change.topic.clone(),
+            partition: change.partition,
+            offset: change.to,
+            expected: relative.then_some(change.from.unwrap_or(-1)),
+        };
+        self.steer(&report.group, SteeringCall::SetOffsets(changes.iter().map(live).collect())).await
+    }
+
+    async fn steer(&self, group: &str, call: SteeringCall) -> Result<(), ServiceError> {
+        match self.query_coordinator(group, GroupQuery::Steer(group.to_owned(), call), UNTIL_READY).await {
+            Ok(GroupReply::Steered(result)) => result.map_err(|error| rejection(group, error)),
+            _ => Err(unconfirmed()),
+        }
+    }
+
+    /// Makes a change to a group that this node coordinates.
+    pub(super) async fn steer_here(&self, group: String, call: SteeringCall) -> Result<(), SteeringError> {
+        match call {
+            SteeringCall::Pause { partitions, pauses } => {
+                self.coordinator.pause(group, partitions, pauses).await
+            }
+            SteeringCall::SetOffsets(offsets) => self.coordinator.set_live_offsets(group, offsets).await,
+        }
+    }
+}
+
+/// Returns the offset of the first record at or after `offset`. Transaction markers and compaction leave gaps.
+async fn first_record(
+    records: &RecordAccess,
+    topic: &str,
+    partition: i32,
+    mut offset: i64,
+) -> Result<Option<i64>, ServiceError> {
+    loop {
+        let isolation = IsolationLevel::ReadUncommitted;
+        let request = ReadRecordsRequest {
+            partition,
+            offset,
+            max_records: Some(1),
+            isolation,
+            ..ReadRecordsRequest::default()
+        };
+        let page = records.read(topic, request).await?;
+        if !page.records.is_empty() || page.next_offset <= offset {
+            return Ok(page.records.first().map(|record| record.offset));
+        }
+        offset = page.next_offset;
+    }
+}
+
+fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
+    if !report.is_consumer_group && !report.is_share_group && !report.members.is_empty() {
+        return Err(unsteerable(report));
+    }
+    let (cause, remedy) = match &report.steering_obstacle {
+        None => return Ok(()),
+        Some(SteeringObstacle::OwnPositions(client)) => (
+            format!("client '{}' commits offsets but has never fetched one", shortened(client)),
+            "stop its consumers first; if the application stores its own positions, change them there",
+        ),
+        Some(SteeringObstacle::AnonymousTransactions) => (
+            "its transactions name no member, so old positions cannot be fenced".to_owned(),
+            "stop its consumers first, or pass the consumer's group metadata to sendOffsetsToTransaction",
+        ),
+    };
+    let detail = format!("group '{}' cannot be moved while it runs: {cause}", shortened(&report.group));
+    Err(conflict("unsteerable_client", detail, remedy))
+}
+
+/// The error for a classic group or a Streams group.
+fn unsteerable(report: &GroupReport) -> ServiceError {
+    if report.streams.is_none() {
+        return rejection(&report.group, SteeringError::ClassicGroup);
+    }
+    let group = shortened(&report.group);
+    let detail =
+        format!("group '{group}' is a Streams group, whose tasks cannot be paused or moved while they run");
+    conflict("streams_group", detail, "stop the application instead")
+}
+
+fn unconfirmed() -> ServiceError {
+    let remedy =
+        "the change may have been made: see chronikctl group describe before you try again".to_owned();
+    ServiceError { remedy, ..no_coordinator() }
+}
+
+fn rejection(group: &str, error: SteeringError) -> ServiceError {
+    let group = shortened(group);
+    match error {
+        SteeringError::ClassicGroup => conflict(
+            "classic_group",
+            format!(
+                "group '{group}' uses the classic protocol, in which the coordinator cannot take partitions from members"
+            ),
+            "stop its consumers instead, or run them with group.protocol=consumer",
+        ),
+        SteeringError::AllPaused => conflict(
+            "group_paused",
+            format!("group '{group}' is paused as a whole, so single partitions cannot be resumed"),
+            "resume the whole group, and pause the partitions that shall stay paused",
+        ),
+        SteeringError::OffsetMoved(topic, partition) => conflict(
+            "offset_moved",
+            format!(
+                "group '{group}' has committed another offset for {topic}-{partition} meanwhile; nothing was changed"
+            ),
+            "try again, or pause the group first",
+        ),
+        SteeringError::OpenTransaction(topic, partition) => unavailable(
+            "unstable_offsets",
+            format!(
+                "an open transaction has an offset of group '{group}' for {topic}-{partition}; nothing was changed"
+            ),
+            "see chronikctl transaction list, and try again when it has ended",
+        ),
+        SteeringError::UnknownGroup => conflict(
+            "group_changed",
+            format!("group '{group}' was deleted meanwhile"),
+            "see chronikctl group list",
+        ),
+        SteeringError::UnknownPartition(topic, partition) => conflict(
+            "group_changed",
+            format!("the group's coordinator does not know {topic}-{partition}"),
+            "try again",
+        ),
+        SteeringError::Unavailable(_) => unconfirmed(),
+    }
+}

@@ -1,0 +1,252 @@
+//! Checks the tokens of Kafka clients or of the admin API, using the issuers' public keys. The keys are read or
+//! fetched again while the node runs, because issuers change them.
+//!
+//! Must never: drop the known keys because new ones cannot be had.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_common::download;
+use chronik_config::OAuthBearerConfig;
+use chronik_sasl::SaslError;
+use chronik_sasl::oauthbearer::{Claims, Holder, KeySet};
+use chronik_status::TokenKeysReport;
+use chronik_util::now_ms;
+use parking_lot::Mutex;
+use tokio::io::AsyncReadExt;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::{error, info};
+
+use crate::base::tasks::{Task, Tasks};
+
+/// The largest set of keys that is read or fetched, in bytes.
+const LARGEST: usize = 1 << 20;
+/// How long fetching the keys from an address may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// How often the keys are read from a file.
+const FILE_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the keys are fetched from an address (`sasl.oauthbearer.jwks.endpoint.refresh.ms`).
+const ADDRESS_INTERVAL: Duration = Duration::from_hours(1);
+/// The least time between two attempts, however many tokens with unknown keys clients send.
+const PAUSE: Duration = Duration::from_secs(10);
+/// How long a token with an unknown key waits for new keys. Under pressure, a login may take only ten seconds.
+const REFRESH_WAIT: Duration = Duration::from_secs(5);
+
+/// Checks tokens.
+pub struct Tokens {
+    config: OAuthBearerConfig,
+    /// `None` until the keys have been read for the first time.
+    keys: Mutex<Option<Arc<KeySet>>>,
+    /// Notified when a client shows a token whose key is not known: the issuer may have new keys.
+    unknown: Notify,
+    /// When the last successful attempt to read the keys began.
+    refreshed: watch::Sender<Option<Instant>>,
+    /// Why the last attempt failed; `None` if it succeeded.
+    error: Mutex<Option<String>>,
+}
+
+impl Tokens {
+    /// Knows no keys until it [runs](Self::run).
+    pub fn new(config: OAuthBearerConfig) -> Self {
+        Self {
+            config,
+            keys: Mutex::default(),
+            unknown: Notify::new(),
+            refreshed: watch::Sender::new(None),
+            error: Mutex::default(),
+        }
+    }
+
+    /// Reports the last attempt to read the keys, if it failed.
+    pub fn failure(&self) -> Option<TokenKeysReport> {
+        let error = self.error.lock().clone()?;
+        Some(TokenKeysReport { error, has_keys: self.keys.lock().is_some() })
+    }
+
+    /// Checks the token of a Kafka client, and returns whose it is.
+    pub async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+        self.verify(token, REFRESH_WAIT).await.map(|(holder, _)| holder)
+    }
+
+    /// Checks a token. The issuer may have rotated its keys, so a token with an unknown key is rejected only by keys
+    /// that were read after it arrived. It waits at most `wait` for them.
+    pub async fn verify(&self, token: &str, wait: Duration) -> Result<(Holder, Claims), SaslError> {
+        let arrived = Some(Instant::now());
+        match self.check(token) {
+            Err(SaslError::UnknownKey) => self.unknown.notify_one(),
+            checked => return checked,
+        }
+        let mut refreshed = self.refreshed.subscribe();
+        let is_fresh = timeout(wait, refreshed.wait_for(|began| *began >= arrived)).await.is_ok();
+        match self.check(token) {
+            Err(SaslError::UnknownKey) if !is_fresh => Err(SaslError::KeysNotRefreshed),
+            checked => checked,
+        }
+    }
+
+    fn check(&self, token: &str) -> Result<(Holder, Claims), SaslError> {
+        let keys = self.keys.lock().clone().ok_or(SaslError::NoKeys)?;
+        self.config.rules.check_with_claims(token, &keys, Duration::from_millis(now_ms().unsigned_abs()))
+    }
+
+    /// Keeps the keys up to date with the file or the address. Returns after the first attempt to get them, even if that
+    /// has failed.
+    pub async fn start(self: &Arc<Self>, tasks: &Tasks) {
+        let attempted = CancellationToken::new();
+        let service = (self.clone(), attempted.clone());
+        tasks.spawn("token keys", &service, |(tokens, attempted), task| {
+            let mut first_attempt = Some(attempted.drop_guard());
+            let url = tokens.config.keys.clone();
+            tokens.run(task, move |task, renewed| {
+                drop(first_attempt.take());
+                task.record_reported(renewed);
+                if let Err(cause) = renewed {
+                    error!(%url, cause, "cannot read the keys for tokens; the ones already known stay in use");
+                }
+            })
+        });
+        attempted.cancelled().await;
+    }
+
+    /// Like [`Self::start`], for the admin API. It returns at once, because API keys must work without the issuer.
+    /// Failures are reported as those of any other task.
+    pub fn start_for_admins(self: &Arc<Self>, tasks: &Tasks) {
+        tasks.spawn("admin token keys", self, |tokens, task| {
+            let url = tokens.config.keys.clone();
+            tokens.run(task, move |task, renewed| {
+                task.record(
+                    renewed.map_err(|cause| format!("cannot read oidc.jwks_endpoint_url {url}: {cause}")),
+                );
+            })
+        });
+    }
+
+    /// `report` gets the result of each attempt.
+    async fn run(self: Arc<Self>, task: Task, mut report: impl FnMut(&Task, Result<(), &str>)) {
+        let is_file = self.config.keys.scheme() == "file";
+        let mut known = Vec::new();
+        loop {
+            let renewed = self.renew(&mut known).await;
+            report(&task, renewed.as_ref().copied().map_err(String::as_str));
+            let interval = match renewed {
+                Ok(()) if is_file => FILE_INTERVAL,
+                Ok(()) => ADDRESS_INTERVAL,
+                Err(_) => PAUSE,
+            };
+            let on_demand = async {
+                sleep(PAUSE).await;
+                self.unknown.notified().await;
+            };
+            tokio::select! {
+                () = sleep(interval) => {}
+                () = on_demand => {}
+            }
+        }
+    }
+
+    /// Reads the keys again. `known` is the text that the current keys were parsed from.
+    async fn renew(&self, known: &mut Vec<u8>) -> Result<(), String> {
+        let loaded = self.load(known).await;
+        *self.error.lock() = loaded.clone().err();
+        loaded
+    }
+
+    async fn load(&self, known: &mut Vec<u8>) -> Result<(), String> {
+        let began = Instant::now();
+        let text = read(&self.config.keys).await?;
+        if known.is_empty() || text != *known {
+            let keys = KeySet::parse(&text).map_err(|error| error.to_string())?;
+            *self.keys.lock() = Some(Arc::new(keys));
+            info!(url = %self.config.keys, "the keys for tokens have been read");
+            *known = text;
+        }
+        self.refreshed.send_replace(Some(began));
+        Ok(())
+    }
+}
+
+async fn read(url: &reqwest::Url) -> Result<Vec<u8>, String> {
+    if url.scheme() != "file" {
+        return download(url, TIMEOUT, LARGEST).await;
+    }
+    let path = url.to_file_path().map_err(|()| "the URL is not a local file path".to_owned())?;
+    let file = tokio::fs::File::open(&path).await.map_err(|error| error.to_string())?;
+    let mut text = Vec::new();
+    let read = file.take(LARGEST as u64 + 1).read_to_end(&mut text).await;
+    match read.map_err(|error| error.to_string())? {
+        size if size > LARGEST => Err(format!("it is larger than {LARGEST} bytes")),
+        _ => Ok(text),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_sasl::oauthbearer::TokenRules;
+
+    use super::*;
+
+    /// The example of RFC 7515, appendix A.3, and its key. "Expired" is never reported for a token whose key
+    /// is unknown.
+    const TOKEN: &str = "eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJleHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ.DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQxfKTUJqPP3-Kg6NU1Q";
+    const KEYS: &str = r#"{"keys": [{"kty": "EC", "crv": "P-256", "x": "f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU", "y": "x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}]}"#;
+    const KNOWN: SaslError = SaslError::Token("it has expired");
+
+    #[tokio::test]
+    async fn keys_are_read_again_and_kept_while_there_are_no_new_ones() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("jwks.json");
+        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
+        let tokens =
+            Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
+        let mut known = Vec::new();
+        assert!(tokens.renew(&mut known).await.unwrap_err().starts_with("No such file"));
+        assert_eq!(tokens.check(TOKEN), Err(SaslError::NoKeys));
+        std::fs::write(&path, "").unwrap();
+        let error = tokens.renew(&mut known).await.unwrap_err();
+        assert_eq!(tokens.failure(), Some(TokenKeysReport { error, has_keys: false }));
+
+        std::fs::write(&path, KEYS).unwrap();
+        assert_eq!(tokens.renew(&mut known).await, Ok(()));
+        assert_eq!(tokens.check(TOKEN), Err(KNOWN));
+        for (text, why) in [("half of it", "it is not a JWK set"), (&"x".repeat(LARGEST + 1), "it is larger")]
+        {
+            std::fs::write(&path, text).unwrap();
+            assert!(tokens.renew(&mut known).await.unwrap_err().starts_with(why));
+            assert!(tokens.failure().unwrap().has_keys);
+            assert_eq!(tokens.check(TOKEN), Err(KNOWN));
+        }
+
+        std::fs::write(&path, KEYS.replace("f83OJ3D2", "f83OJ3D3")).unwrap();
+        assert_eq!(tokens.renew(&mut known).await, Ok(()));
+        assert_eq!(tokens.check(TOKEN), Err(SaslError::UnknownKey));
+        assert_eq!(tokens.failure(), None);
+    }
+
+    #[tokio::test]
+    async fn a_token_with_a_new_key_waits_for_the_refresh() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("jwks.json");
+        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
+        let tokens =
+            Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
+        let (old_keys, mut known) = (KEYS.replace("f83OJ3D2", "f83OJ3D3"), Vec::new());
+        std::fs::write(&path, &old_keys).unwrap();
+        tokens.renew(&mut known).await.unwrap();
+
+        for (published, expected) in [(&*old_keys, SaslError::UnknownKey), (KEYS, KNOWN)] {
+            std::fs::write(&path, published).unwrap();
+            let refresh = async {
+                tokens.unknown.notified().await;
+                tokens.renew(&mut known).await.unwrap();
+            };
+            assert_eq!(tokio::join!(tokens.holder(TOKEN), refresh).0, Err(expected));
+        }
+
+        std::fs::write(&path, &old_keys).unwrap();
+        tokens.renew(&mut known).await.unwrap();
+        tokio::time::pause();
+        assert_eq!(tokens.holder(TOKEN).await, Err(SaslError::KeysNotRefreshed), "the client tries again");
+    }
+}

@@ -1,0 +1,105 @@
+//! Reads, searches and writes records for the admin API. Any node accepts a request, and the partition's leader
+//! executes it, so a search sends only its matches over the network.
+//!
+//! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match;
+//! - [`write`]: one batch, through the same checks as a Kafka producer's.
+//!
+//! Must never: decompress or examine records on a thread that serves requests, or log their contents.
+
+mod offsets;
+mod read;
+mod scanner;
+mod write;
+
+use std::sync::Arc;
+
+use tokio::sync::Semaphore;
+
+use crate::base::context::Context;
+use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
+use crate::data::records::Records;
+use crate::data::topics::{Topics, is_readable};
+use chronik_kafka::RecentUses;
+use chronik_metadata::{BrokerId, MetadataImage, RECORD_ACCESS_LEVEL, Topic, is_internal};
+use chronik_partition::LivePartition;
+use chronik_raft::GroupId;
+
+/// The most reads that work at a time on a node.
+const READERS: usize = 4;
+
+/// The service that gives operators access to records.
+pub struct RecordAccess {
+    context: Arc<Context>,
+    records: Arc<Records>,
+    topics: Arc<Topics>,
+    uses: RecentUses,
+    readers: Arc<Semaphore>,
+    /// Searches keep a CPU busy, so they get at most half of the node's threads, and do not delay reads.
+    searchers: Arc<Semaphore>,
+}
+
+impl RecordAccess {
+    pub fn new(context: Arc<Context>, records: Arc<Records>, topics: Arc<Topics>, uses: RecentUses) -> Self {
+        let searchers = Arc::new(Semaphore::new((context.config.thread_count().get() / 2).max(1)));
+        Self { context, records, topics, uses, readers: Arc::new(Semaphore::new(READERS)), searchers }
+    }
+
+    pub fn is_internal(&self, topic: &str) -> bool {
+        is_internal(topic) || self.context.metadata.image().topic(topic).is_some_and(|topic| topic.internal)
+    }
+
+    /// Returns the leader of a partition, or why it cannot be reached.
+    fn leader(&self, group: GroupId) -> Result<BrokerId, String> {
+        if self.context.leads(group) {
+            return Ok(self.context.id());
+        }
+        match self.context.leadership(group).map(|known| known.leader) {
+            Some(leader) if leader == self.context.id() => Err("its leader is changing".into()),
+            Some(leader) if self.context.liveness.is_reachable(leader) => Ok(leader),
+            Some(leader) => Err(format!("its leader, node {leader}, is not reachable")),
+            None => Err("it has no leader".into()),
+        }
+    }
+
+    /// Like [`Self::leader`], for the calls that earlier versions lack.
+    fn leader_for_reads(&self, group: GroupId) -> Result<BrokerId, String> {
+        let leader = self.leader(group)?;
+        let image = self.context.metadata.image();
+        let is_older =
+            image.brokers().get(&leader).is_some_and(|node| node.levels.newest < RECORD_ACCESS_LEVEL);
+        if is_older && leader != self.context.id() {
+            return Err(format!(
+                "its leader, node {leader}, must be upgraded before records can be read from it"
+            ));
+        }
+        Ok(leader)
+    }
+
+    /// Returns this node's replica if it is the confirmed leader, and so knows the high watermark.
+    async fn led(&self, group: GroupId) -> Result<Arc<LivePartition>, String> {
+        let image = self.context.metadata.image();
+        if image.partition(group).is_some_and(|(_, _, partition)| !is_readable(&image, partition)) {
+            return Err("its restore has not finished: see chronikctl backup status".into());
+        }
+        self.context.confirmed_leader(group).await.ok_or_else(|| "its leader is changing".into())
+    }
+}
+
+/// Returns the topic, unless the caller began with another topic of the same name.
+fn same_topic<'a>(image: &'a MetadataImage, name: &str, id: Option<&str>) -> Result<&'a Topic, ServiceError> {
+    let topic = topic_named(image, name)?;
+    if id.is_some_and(|id| id != topic_id(topic)) {
+        let message = format!("topic '{name}' was deleted, and another one was created with its name");
+        return Err(conflict("topic_replaced", message, "start again to use the new topic"));
+    }
+    Ok(topic)
+}
+
+fn topic_id(topic: &Topic) -> String {
+    topic.id.to_string()
+}
+
+fn partition_unavailable(topic: &str, partition: i32, reason: &str) -> ServiceError {
+    let message = format!("partition {topic}-{partition} is unavailable: {reason}");
+    unavailable("partition_unavailable", message, "try again in a moment; see chronikctl health")
+}

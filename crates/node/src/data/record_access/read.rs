@@ -1,0 +1,189 @@
+//! Reads or searches one page of a partition at its leader.
+//!
+//! A request proceeds in slices of the log. Each slice waits for one of the node's few workers, so concurrent
+//! requests take turns. The request ends when its page is full, or after [`STEP_TIME`] or [`STEP_BYTES`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
+use chronik_util::blocking;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, timeout_at};
+
+use super::scanner::{AuthoredPage, Scanner};
+use super::{RecordAccess, partition_unavailable, same_topic};
+use crate::base::errors::{ServiceError, invalid, partition_named};
+use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_log::search;
+use chronik_partition::{Isolation, ReadError, Slice};
+use chronik_raft::GroupId;
+
+/// The bytes of the log that are read at a time.
+const SLICE_BYTES: usize = 2 << 20;
+/// The same for a read of at most [`FEW_RECORDS`].
+const SMALL_SLICE_BYTES: usize = 64 << 10;
+const FEW_RECORDS: u32 = 100;
+/// No further slice is begun after this time or this many bytes.
+const STEP_TIME: Duration = Duration::from_millis(500);
+const STEP_BYTES: u64 = 256 << 20;
+/// How long a request may wait for workers, the disk and the object store.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a leader may take to respond.
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
+
+const INTERRUPTED: &str = "the read was interrupted";
+
+/// Asks a leader for a page.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct ReadCall {
+    group: GroupId,
+    request: ReadRecordsRequest,
+}
+
+impl Call for ReadCall {
+    const METHOD: Method = Method::ReadRecords;
+    /// The JSON of a `Result<AuthoredPage, String>`, which both sides convert on a thread that serves no requests.
+    type Reply = Bytes;
+
+    fn encode(self) -> Result<Message, String> {
+        Ok(Message { header: write_json(&self)?, body: Vec::new() })
+    }
+
+    fn decode(message: Message) -> Result<Self, String> {
+        read_json(&message.header)
+    }
+
+    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+
+    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
+        Ok(reply)
+    }
+}
+
+impl RecordAccess {
+    pub async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage, ServiceError> {
+        self.read_as(topic, request).await
+    }
+
+    /// Like [`Self::read`], for a dead-letter topic.
+    pub(crate) async fn read_with_authors(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+    ) -> Result<AuthoredPage, ServiceError> {
+        self.read_as(topic, request).await
+    }
+
+    async fn read_as<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+    ) -> Result<Page, ServiceError> {
+        check(&request)?;
+        let partition = request.partition;
+        let image = self.context.metadata.image();
+        same_topic(&image, topic, request.topic_id.as_deref())?;
+        let group = partition_named(&image, topic, partition)?.group;
+        drop(image);
+        let page = self.read_at_leader(ReadCall { group, request }).await;
+        page.map_err(|reason| partition_unavailable(topic, partition, &reason))
+    }
+
+    async fn read_at_leader<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+        &self,
+        call: ReadCall,
+    ) -> Result<Page, String> {
+        let leader = self.leader_for_reads(call.group)?;
+        // The reply to a call is JSON, which a local read does not need.
+        if leader == self.context.id() {
+            return self.read_here(call).await.map(Page::from);
+        }
+        let reply = self
+            .context
+            .caller
+            .call_node(leader, call, CALL_TIMEOUT)
+            .await
+            .map_err(|error| error.to_string())?;
+        // A parser's message could quote a record.
+        let page = blocking::run(move || serde_json::from_slice(&reply).ok()).await.flatten();
+        page.unwrap_or_else(|| Err(format!("the response of its leader, node {leader}, is malformed")))
+    }
+
+    /// Reads a page for another node.
+    pub async fn read_for_peer(self: Arc<Self>, call: ReadCall) -> Result<Bytes, String> {
+        let page = self.read_here(call).await;
+        blocking::run(move || write_json(&page)).await.ok_or(INTERRUPTED)?
+    }
+
+    async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<AuthoredPage, String> {
+        let partition = self.led(group).await?;
+        let is_search = request.filter.is_some();
+        let workers = if is_search { &self.searchers } else { &self.readers };
+        let is_small = !is_search && request.max_records.is_some_and(|most| most <= FEW_RECORDS);
+        let slice_bytes = if is_small { SMALL_SLICE_BYTES } else { SLICE_BYTES };
+        let isolation = match request.isolation {
+            IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
+            IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,
+        };
+        let (began, mut scanner) = (Instant::now(), Scanner::new(&request));
+        while !scanner.is_done() {
+            let from = scanner.page().next_offset;
+            let has_progress = from > request.offset;
+            if has_progress && (began.elapsed() >= STEP_TIME || scanner.page().scanned_bytes >= STEP_BYTES) {
+                break;
+            }
+            let read = async {
+                let worker = workers.clone().acquire_owned().await;
+                (partition.read_records(from, slice_bytes, true, isolation).await, worker)
+            };
+            match timeout_at(began + READ_TIMEOUT, read).await {
+                Ok((Ok(slice), _)) if slice.offsets.end <= from => break,
+                Ok((Ok(slice), worker)) => {
+                    let scan = move || {
+                        scanner.scan(&slice);
+                        drop(worker);
+                        scanner
+                    };
+                    scanner = blocking::run(scan).await.ok_or(INTERRUPTED)?;
+                }
+                Ok((Err(ReadError::OutOfRange { log_start_offset, .. }), _)) if from < log_start_offset => {
+                    scanner.skip_deleted(log_start_offset);
+                }
+                Ok((Err(ReadError::OutOfRange { .. }), _)) => break,
+                // The next request meets the error again.
+                Ok((Err(_), _)) | Err(_) if has_progress => break,
+                Ok((Err(error), _)) => return Err(error.to_string()),
+                Err(_) => return Err(format!("offset {from} was not read within {READ_TIMEOUT:?}")),
+            }
+        }
+        let bounds = partition.empty_slice();
+        let mut authored = scanner.finish();
+        authored.page.log_start_offset = bounds.log_start_offset;
+        authored.page.end_offset = end_offset(&bounds, request.isolation);
+        Ok(authored)
+    }
+}
+
+/// Returns the offset up to which records can be read.
+pub(super) fn end_offset(bounds: &Slice, isolation: IsolationLevel) -> i64 {
+    match isolation {
+        IsolationLevel::ReadCommitted => bounds.last_stable_offset.max(bounds.log_start_offset),
+        IsolationLevel::ReadUncommitted => bounds.high_watermark,
+    }
+}
+
+fn check(request: &ReadRecordsRequest) -> Result<(), ServiceError> {
+    if request.offset < 0 || request.end_offset.is_some_and(|end| end < 0) {
+        return Err(invalid("invalid_offset", "an offset cannot be negative", "offsets begin at 0"));
+    }
+    if request.filter.as_ref().is_some_and(|wanted| search::conditions(wanted) > search::MAX_CONDITIONS) {
+        let message = format!("a search can have at most {} conditions", search::MAX_CONDITIONS);
+        return Err(invalid("invalid_filter", message, "use fewer conditions"));
+    }
+    Ok(())
+}

@@ -1,0 +1,209 @@
+//! Writes the records of one request as one batch, with `acks=all`.
+//!
+//! Must never: report that nothing was written if the batch may still be committed.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use chronik_admin_types::v1::{
+    NewRecord, ProducerInfo, ProducerRequest, ProducerSequence, WriteRecordsRequest, WrittenRecords,
+};
+use chronik_util::{blocking, now_ms};
+use kafka_protocol::error::ResponseError;
+
+use super::{RecordAccess, partition_unavailable, same_topic, topic_id};
+use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid, partition_named, unavailable};
+use chronik_kafka::backend::Failure;
+use chronik_log::{BatchBuilder, Codec, Compression, Limits, ProducerEpoch, Rules, prepare};
+use chronik_metadata::{MetadataImage, Partition, Topic, incoming, max_message_bytes};
+
+/// How long a batch may take to be committed.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl RecordAccess {
+    pub async fn new_producer(
+        &self,
+        name: &str,
+        request: ProducerRequest,
+    ) -> Result<ProducerInfo, ServiceError> {
+        let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
+        let topic = self.writable_topic(&image, name, None)?;
+        if topic.partitions.iter().all(|partition| partition.restoring.is_some()) {
+            topic.partitions.iter().try_for_each(|partition| check_writable(&image, name, partition))?;
+        }
+        let mut producer = ProducerInfo {
+            topic_id: topic_id(topic),
+            partition_count: topic.partitions.len() as i32,
+            max_message_bytes: max_message_bytes(topic, &defaults) as u64,
+            requires_keys: incoming(topic, &defaults).requires_keys,
+            producer_id: None,
+        };
+        if !request.dry_run {
+            let allocated = self.topics.next_producer_id().await.map_err(|_| {
+                let message = "a producer id cannot be allocated without a metadata leader";
+                unavailable("no_leader", message, "see chronikctl health")
+            })?;
+            producer.producer_id = Some(allocated.id);
+        }
+        Ok(producer)
+    }
+
+    pub async fn write(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+    ) -> Result<WrittenRecords, ServiceError> {
+        self.append(name, request, false).await
+    }
+
+    /// Writes this broker's dead letters, which the leader marks as such.
+    pub(crate) async fn write_letters(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+    ) -> Result<WrittenRecords, ServiceError> {
+        self.append(name, request, true).await
+    }
+
+    async fn append(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+        has_letters: bool,
+    ) -> Result<WrittenRecords, ServiceError> {
+        let WriteRecordsRequest { partition, records, producer, topic_id, reason: _ } = request;
+        let image = self.context.metadata.image();
+        let topic = self.writable_topic(&image, name, topic_id.as_deref())?;
+        let target = partition_named(&image, name, partition)?;
+        check_writable(&image, name, target)?;
+        let max_bytes = max_message_bytes(topic, &self.context.topic_defaults()) as usize;
+        let (id, group, count, now_ms) = (topic.id, target.group, records.len() as i64, now_ms());
+        drop(image);
+        let batch = blocking::run(move || build(&records, producer, max_bytes, now_ms)).await;
+        let batch = batch.ok_or_else(|| partition_unavailable(name, partition, "the node is stopping"))??;
+        self.leader(group).map_err(|reason| partition_unavailable(name, partition, &reason))?;
+        match self.records.append_for_operator(group, batch, has_letters, WRITE_TIMEOUT).await {
+            Ok(at) => {
+                // Dead letters have no client that would record their write.
+                self.uses.note_topic(id, chronik_kafka::Use::Write);
+                Ok(WrittenRecords { partition, offset: at.base_offset, end_offset: at.base_offset + count })
+            }
+            Err(failure) => Err(write_error(name, partition, failure)),
+        }
+    }
+
+    fn writable_topic<'a>(
+        &self,
+        image: &'a MetadataImage,
+        name: &str,
+        id: Option<&str>,
+    ) -> Result<&'a Topic, ServiceError> {
+        if self.is_internal(name) {
+            let message = format!("{name} is an internal topic: only the brokers write to it");
+            return Err(conflict("internal_topic", message, "choose another topic"));
+        }
+        let topic = same_topic(image, name, id)?;
+        if self.context.is_fenced() {
+            let message = format!("topic '{name}' is read-only because this cluster's standby was promoted");
+            let hint = "write to that cluster, or see chronikctl backup unfence --help";
+            return Err(conflict("topic_read_only", message, hint));
+        }
+        if image.linked(&topic.id).is_some() {
+            let message = format!("topic '{name}' is read-only because it is a linked copy");
+            return Err(conflict(
+                "topic_read_only",
+                message,
+                "write to the source, or see chronikctl link promote --help",
+            ));
+        }
+        Ok(topic)
+    }
+}
+
+/// The leader checks this too, but Kafka's error codes do not say whether anything was appended.
+fn check_writable(image: &MetadataImage, topic: &str, partition: &Partition) -> Result<(), ServiceError> {
+    let Some(source) = &partition.restoring else { return Ok(()) };
+    Err(if source.follows && image.following().is_some() {
+        let message = format!("topic '{topic}' is read-only because this cluster is a standby");
+        conflict("topic_read_only", message, "write to the primary cluster, or see chronikctl promote --help")
+    } else {
+        let message = format!("topic '{topic}' is read-only until it is restored");
+        conflict("topic_read_only", message, "see chronikctl backup status for the progress")
+    })
+}
+
+/// Builds the batch. It is compressed only if it would be too large otherwise, so that records which a producer has
+/// compressed can be written again.
+fn build(
+    records: &[NewRecord],
+    producer: Option<ProducerSequence>,
+    max_bytes: usize,
+    now_ms: i64,
+) -> Result<Bytes, ServiceError> {
+    let mut builder = match producer {
+        Some(ProducerSequence { id, sequence }) if id < 0 || sequence < 0 => {
+            return Err(invalid_records("a producer id and a sequence cannot be negative".into()));
+        }
+        Some(ProducerSequence { id, sequence }) => {
+            BatchBuilder::idempotent(ProducerEpoch { id, epoch: 0 }, sequence)
+        }
+        None => BatchBuilder::new(),
+    };
+    for NewRecord { timestamp_ms, key, value, headers } in records {
+        if timestamp_ms.is_some_and(|ms| ms < -1) {
+            return Err(invalid_records("a timestamp cannot be negative, except -1 for none".into()));
+        }
+        let headers = headers.iter().map(|header| (&*header.key, header.value.as_deref()));
+        builder.push_with_headers(timestamp_ms.unwrap_or(now_ms), key.as_deref(), value.as_deref(), headers);
+    }
+    let batch = builder.finish().ok_or_else(|| invalid_records("there are no records".into()))?;
+    let size = batch.len();
+    if size <= max_bytes {
+        return Ok(batch);
+    }
+    let limits = Limits { max_message_bytes: usize::MAX, ..Limits::default() };
+    let rules =
+        Rules { limits, compression: Some(Compression::usual(Codec::Gzip)), now_ms, ..Rules::default() };
+    let compressed = prepare(batch, &rules).ok().map(|(batch, _)| batch);
+    compressed.filter(|batch| batch.len() <= max_bytes).ok_or_else(|| {
+        let message = format!(
+            "the batch has {size} bytes, and exceeds max.message.bytes = {max_bytes} even when compressed"
+        );
+        invalid("invalid_records", message, "write smaller records, or raise it with chronikctl topic alter")
+    })
+}
+
+fn invalid_records(message: String) -> ServiceError {
+    invalid(
+        "invalid_records",
+        message,
+        "correct the records; chronikctl topic describe shows the topic's limits",
+    )
+}
+
+fn write_error(topic: &str, partition: i32, failure: Failure) -> ServiceError {
+    let message = failure.message.unwrap_or_else(|| failure.error.to_string());
+    match failure.error {
+        ResponseError::MessageTooLarge
+        | ResponseError::RecordListTooLarge
+        | ResponseError::InvalidRecord
+        | ResponseError::InvalidTimestamp
+        | ResponseError::CorruptMessage => invalid_records(message),
+        ResponseError::OutOfOrderSequenceNumber
+        | ResponseError::InvalidProducerEpoch
+        | ResponseError::InvalidTxnState => {
+            conflict("invalid_sequence", message, "allocate a new producer id")
+        }
+        ResponseError::PolicyViolation => conflict("topic_read_only", message, "see chronikctl health"),
+        ResponseError::NotEnoughReplicas | ResponseError::UnknownTopicOrPartition => {
+            partition_unavailable(topic, partition, &message)
+        }
+        // A leader that fails or is replaced may have replicated the batch.
+        _ => ServiceError::new(
+            ErrorKind::TimedOut,
+            "timed_out",
+            format!("partition {topic}-{partition} did not confirm the write: {message}"),
+            "it may have been written; see chronikctl health",
+        ),
+    }
+}

@@ -1,0 +1,115 @@
+//! Topics, in the terms of the Kafka protocol.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
+use tracing::warn;
+use uuid::Uuid;
+
+use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
+use crate::base::errors::failure;
+use chronik_kafka::backend::{
+    self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
+};
+use chronik_metadata::{Command, MetadataError, Topic};
+
+impl Topics {
+    pub fn all_topics(&self) -> Vec<Arc<TopicInfo>> {
+        self.context.metadata.image().topics().map(|t| self.topic_info(t)).collect()
+    }
+
+    pub(super) fn known(&self, topic: &str) -> Result<Arc<Topic>, Failure> {
+        self.named(topic).map_err(|unknown| failure(unknown.into()))
+    }
+
+    pub async fn create_for_client(
+        &self,
+        new: backend::NewTopic,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<CreatedTopic, Failure> {
+        let backend::NewTopic { name, partitions, replication_factor, assignments, configs } = new;
+        let config = configs.into_iter().filter_map(|(key, value)| Some((key, value?))).collect();
+        let new = NewTopic { name, partitions, replication_factor, assignments, config };
+        let topic = self.create(new, validate_only, timeout).await.map_err(failure)?;
+        Ok(CreatedTopic {
+            id: if validate_only { Uuid::nil() } else { topic.id },
+            partitions: topic.partitions.len() as i32,
+            replication_factor: topic.replication_factor(),
+            configs: self.topic_configs(&topic),
+        })
+    }
+
+    pub async fn delete_for_client(
+        &self,
+        topic: TopicRef,
+        timeout: Duration,
+    ) -> Result<DeletedTopic, Failure> {
+        let found = match topic {
+            TopicRef::Name(name) => self.known(&name)?,
+            TopicRef::Id(id) => {
+                let unknown = || failure(MetadataError::UnknownTopic { id }.into());
+                self.context.metadata.image().topic_by_id(&id).cloned().ok_or_else(unknown)?
+            }
+        };
+        self.delete(&found, false, timeout).await.map_err(failure)?;
+        Ok(DeletedTopic { name: found.name.clone(), id: found.id })
+    }
+
+    pub async fn create_partitions(
+        &self,
+        more: MorePartitions,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<(), Failure> {
+        let command = Command::CreatePartitions {
+            topic: self.known(&more.topic)?.id,
+            total: more.count,
+            replicas: more.assignments,
+            unavailable: self.context.unavailable(),
+        };
+        self.change(command, validate_only, timeout).await.map(drop).map_err(failure)
+    }
+
+    /// Creates topics that a client has asked for and that do not exist. A topic that was deleted a short while ago is reported
+    /// as unknown instead: a client that still uses it would undo what an operator has done.
+    pub async fn auto_create_topics(
+        &self,
+        by: &Identity,
+        names: Vec<String>,
+    ) -> Vec<Result<(), ResponseError>> {
+        let create = |name: String| async move {
+            if self.context.metadata.was_deleted_lately(&name) {
+                self.log_rejected_creation(by, &name);
+                return Err(ResponseError::UnknownTopicOrPartition);
+            }
+            let object = format!("topic {name}");
+            let new = NewTopic { name, ..NewTopic::default() };
+            let id = || auto_created::marked((self.context.new_id)());
+            let created =
+                async { self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure) };
+            let result = self.audit.audited(by, "topic.create", object, false, created).await;
+            match result {
+                Ok(_) => Ok(()),
+                // Another request has created the topic first.
+                Err(e) if e.error == ResponseError::TopicAlreadyExists => Ok(()),
+                Err(e) => Err(e.error),
+            }
+        };
+        chronik_util::concurrently(names, create).await
+    }
+
+    fn log_rejected_creation(&self, by: &Identity, topic: &str) {
+        let Some(held_back) = self.rejected_creations.may_log(Instant::now()) else { return };
+        let Identity { principal, host } = by;
+        warn!(
+            topic,
+            %principal,
+            %host,
+            held_back,
+            "a client requested a recently deleted topic: it is not auto-created for ten minutes; stop the client, or create the topic explicitly"
+        );
+    }
+}

@@ -1,0 +1,310 @@
+//! Topics: they are created, altered, deleted and described by the same rules for all clients and operators. Also hands out
+//! [`producer_ids`].
+//!
+//! - [`view`]: topics and brokers as clients see them;
+//! - [`kafka`]: the requests of Kafka clients; [`configs`]: those about settings, also of brokers;
+//! - [`internal`]: operations that are forbidden on internal topics;
+//! - `operations/changes/topic_changes`: the requests of operators.
+
+pub mod auto_created;
+mod configs;
+mod coordinators;
+pub mod internal;
+mod kafka;
+pub mod producer_ids;
+mod static_configs;
+#[cfg(test)]
+mod tests;
+mod view;
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
+
+use parking_lot::RwLock;
+use tokio::time::Instant;
+use uuid::Uuid;
+
+use crate::base::audit::Audit;
+use crate::base::context::Context;
+use crate::base::errors::shortened;
+use crate::data::access::Access;
+use chronik_cluster::calls::write_json;
+use chronik_cluster::{ProposalError, now_ms};
+use chronik_kafka::LogRateLimiter;
+use chronik_metadata::{
+    Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
+    Topic, UNDELETE_LEVEL, check_compaction_lags, is_internal, tidy,
+};
+use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
+pub use view::{is_readable, reassignment};
+
+/// The size from which a command about a topic is checked before it is proposed, in bytes.
+const LARGE_COMMAND: usize = 16 << 10;
+/// How long a change of the metadata may take if no client has set a timeout for it.
+pub(crate) const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A topic that is to be created. Where a value is `None`, the configuration of the brokers decides.
+#[derive(Debug, Clone, Default)]
+pub struct NewTopic {
+    pub name: String,
+    pub partitions: Option<i32>,
+    pub replication_factor: Option<i16>,
+    /// Partitions with their brokers; empty if the cluster is to place them.
+    pub(crate) assignments: Vec<(i32, Vec<BrokerId>)>,
+    pub config: BTreeMap<String, String>,
+}
+
+impl NewTopic {
+    fn assignment(&self, usual_partitions: i32, usual_factor: i16) -> Result<Assignment, MetadataError> {
+        if self.assignments.is_empty() {
+            return Ok(Assignment::Automatic {
+                partitions: self.partitions.unwrap_or(usual_partitions),
+                replication_factor: self.replication_factor.unwrap_or(usual_factor),
+            });
+        }
+        let assigned: BTreeMap<i32, &Vec<BrokerId>> =
+            self.assignments.iter().map(|(index, brokers)| (*index, brokers)).collect();
+        if assigned.len() != self.assignments.len() || assigned.keys().copied().ne(0..assigned.len() as i32) {
+            let reason = "partitions must be numbered from 0 without gaps".to_owned();
+            return Err(MetadataError::InvalidReplicaAssignment { reason });
+        }
+        Ok(Assignment::Explicit(assigned.into_values().cloned().collect()))
+    }
+}
+
+/// The error for an outcome that does not belong to the command. No metadata leader returns one.
+fn another_outcome() -> ProposalError {
+    MetadataError::InvalidRequest { reason: "unexpected outcome of the metadata command".to_owned() }.into()
+}
+
+/// The service that knows and changes topics, and hands out producer ids.
+pub struct Topics {
+    context: Arc<Context>,
+    audit: Audit,
+    /// Decides which topics a principal may use for dead letters.
+    pub access: Arc<Access>,
+    /// Topics as clients see them.
+    infos: RwLock<HashMap<Uuid, view::Cached>>,
+    /// Limits how often the log says that a client has asked for a topic that was deleted a short while ago.
+    rejected_creations: LogRateLimiter,
+    producer_ids: producer_ids::ProducerIds,
+    /// Counts the coordinator look-ups, so that an isolated node names each replica in turn.
+    coordinator_lookups: AtomicUsize,
+}
+
+impl Topics {
+    pub fn new(context: Arc<Context>, audit: Audit, access: Arc<Access>) -> Self {
+        Self {
+            context,
+            audit,
+            access,
+            infos: RwLock::default(),
+            rejected_creations: LogRateLimiter::one_in(Duration::from_mins(1)),
+            producer_ids: producer_ids::ProducerIds::default(),
+            coordinator_lookups: AtomicUsize::new(0),
+        }
+    }
+
+    /// Creates a topic, and waits until it can be used. With `validate_only`, only returns what the topic would be.
+    pub async fn create(
+        &self,
+        new: NewTopic,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        self.create_with_id(|| (self.context.new_id)(), new, validate_only, timeout).await
+    }
+
+    async fn create_with_id(
+        &self,
+        id: impl FnOnce() -> Uuid,
+        mut new: NewTopic,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        new.config.iter_mut().for_each(|(name, value)| tidy(name, value));
+        let node = self.context.live_config.get();
+        let usual = usual_partitions(&new.name, node.num_partitions, node.offsets_topic_partitions);
+        check_creation(&new, usual)?;
+        self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;
+        if let Some(followed) = self.context.metadata.image().following().filter(|_| !is_internal(&new.name))
+        {
+            let reason = format!("this cluster is the standby of {followed}: create the topic there");
+            return Err(MetadataError::InvalidRequest { reason }.into());
+        }
+        let command = Command::CreateTopic {
+            id: internal::prescribe(&mut new).unwrap_or_else(id),
+            assignment: new.assignment(usual, node.replication_factor)?,
+            name: new.name,
+            config: new.config,
+            unavailable: self.context.unavailable(),
+        };
+        let Outcome::TopicCreated(topic) = self.carry_out(command, validate_only, timeout).await? else {
+            return Err(another_outcome());
+        };
+        if !validate_only {
+            self.wait_until_served(&topic, timeout).await;
+        }
+        Ok(topic)
+    }
+
+    /// Proposes the command. With `validate_only`, applies it to a copy of the metadata instead.
+    async fn carry_out(
+        &self,
+        command: Command,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Outcome, ProposalError> {
+        self.check_compaction_lags(&command)?;
+        if validate_only {
+            self.context.classify(&command);
+            return Ok((*self.context.metadata.image()).clone().apply(command)?);
+        }
+        // A command is written to the metadata log before it is applied. A large one is tried here first, so that
+        // clients cannot fill the log with commands that are rejected.
+        if write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND) {
+            (*self.context.metadata.image()).clone().apply(command.clone())?;
+        }
+        self.context.propose_tracked(command, timeout).await
+    }
+
+    /// Rejects a command that sets one of the two compaction lags so that they contradict each other.
+    fn check_compaction_lags(&self, command: &Command) -> Result<(), MetadataError> {
+        let is_lag = |name: &String| name.ends_with(".compaction.lag.ms");
+        let sets_lag = match command {
+            Command::CreateTopic { config, .. } => config.keys().any(is_lag),
+            Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } => {
+                changes.keys().any(is_lag)
+            }
+            _ => false,
+        };
+        match sets_lag.then(|| (*self.context.metadata.image()).clone().apply(command.clone())) {
+            Some(Ok(
+                Outcome::TopicCreated(topic)
+                | Outcome::TopicConfigAltered(topic)
+                | Outcome::TopicAltered(topic),
+            )) => Ok(check_compaction_lags(&topic, &self.context.topic_defaults())?),
+            _ => Ok(()),
+        }
+    }
+
+    /// Waits until this node knows the topic and every partition has a leader, so that a client can use the topic at once. The
+    /// topic exists even if this takes too long, or if this node is cut off meanwhile.
+    async fn wait_until_served(&self, topic: &Topic, timeout: Duration) {
+        let deadline = Instant::now() + timeout.min(METADATA_TIMEOUT);
+        let metadata = &self.context.metadata;
+        if !metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_some()).await {
+            return;
+        }
+        let elected = async {
+            for partition in &topic.partitions {
+                self.context.wait_for_leadership(partition.group, deadline, |_| true).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = elected => {}
+            // This also ends when the node is cut off.
+            _ = metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_none()) => {}
+        }
+    }
+
+    /// Deletes a topic, and waits until this node does not know it any more. For a while it can be brought
+    /// back, unless it is permanently deleted.
+    pub async fn delete(
+        &self,
+        topic: &Topic,
+        for_good: bool,
+        timeout: Duration,
+    ) -> Result<(), ProposalError> {
+        check_deletion(topic)?;
+        let (id, now_ms) = (topic.id, now_ms());
+        let is_known = self.context.metadata.image().level() >= UNDELETE_LEVEL;
+        let is_kept = is_known && !for_good && self.context.config.upkeep.undelete_within.is_some();
+        let command =
+            if is_kept { Command::SetTopicAside { id, now_ms } } else { Command::DeleteTopic { id } };
+        self.context.metadata.propose(command, timeout).await?;
+        let deadline = Instant::now() + timeout;
+        self.context.metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_none()).await;
+        Ok(())
+    }
+
+    /// Brings a deleted topic back under a name, and waits until it can be used.
+    pub async fn undelete(
+        &self,
+        id: Uuid,
+        name: String,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        let command = Command::UndeleteTopic { id, name };
+        let Outcome::TopicUndeleted(topic) = self.carry_out(command, validate_only, timeout).await? else {
+            return Err(another_outcome());
+        };
+        if !validate_only {
+            self.wait_until_served(&topic, timeout).await;
+        }
+        Ok(topic)
+    }
+
+    /// Carries out a command that changes a topic. Then waits until this node knows the changed topic and new partitions have a
+    /// leader. The topic is changed even if this takes too long.
+    pub async fn change(
+        &self,
+        mut command: Command,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        let image = self.context.metadata.image();
+        if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &mut command
+        {
+            let values = changes.iter_mut().filter_map(|(name, value)| Some((name, value.as_mut()?)));
+            values.for_each(|(name, value)| tidy(name, value));
+        }
+        check_growth(&image, &command)?;
+        check_settings(&image, &command)?;
+        if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &command {
+            self.check_remote_storage(changes.get(REMOTE_STORAGE_ENABLE).and_then(Option::as_ref))?;
+        }
+        let changed = self.carry_out(command, validate_only, timeout).await?;
+        let (Outcome::TopicAltered(topic)
+        | Outcome::PartitionsCreated(topic)
+        | Outcome::TopicConfigAltered(topic)) = changed
+        else {
+            return Err(another_outcome());
+        };
+        if !validate_only {
+            let count = topic.partitions.len();
+            let known = |image: &MetadataImage| {
+                let found = image.topic_by_id(&topic.id);
+                found.is_none_or(|t| t.partitions.len() >= count && t.config == topic.config)
+            };
+            let deadline = Instant::now() + timeout.min(METADATA_TIMEOUT);
+            self.context.metadata.wait_for(deadline, known).await;
+            if image.topic_by_id(&topic.id).is_none_or(|before| before.partitions.len() < count) {
+                self.wait_until_served(&topic, timeout).await;
+            }
+        }
+        Ok(topic)
+    }
+
+    /// Rejects tiered storage if there is no object store, as Kafka does.
+    fn check_remote_storage(&self, wanted: Option<&String>) -> Result<(), MetadataError> {
+        match wanted {
+            Some(value) if value == "true" && self.context.config.object_store.is_none() => {
+                let remedy =
+                    "no object store is configured: set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes";
+                let (name, remedy) = (REMOTE_STORAGE_ENABLE.to_owned(), remedy.to_owned());
+                Err(ConfigError::BadValue { name, value: value.clone(), remedy }.into())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn named(&self, topic: &str) -> Result<Arc<Topic>, MetadataError> {
+        let unknown = || MetadataError::UnknownTopicName { name: shortened(topic) };
+        self.context.metadata.image().topic(topic).cloned().ok_or_else(unknown)
+    }
+}

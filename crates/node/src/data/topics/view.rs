@@ -1,0 +1,129 @@
+//! Topics and brokers as clients see them: the metadata, combined with which nodes are alive and which lead now.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use super::Topics;
+use chronik_kafka::backend::{BrokerInfo, ClusterInfo, PartitionInfo, Reassignment, TopicInfo};
+use chronik_log::epochs::leader_epoch;
+use chronik_metadata::{Broker, MetadataImage, Partition, Topic, brokers_of};
+
+/// A topic as clients see it, and the generations of metadata and leadership that it was made from.
+pub(crate) struct Cached {
+    metadata: u64,
+    leadership: u64,
+    info: Arc<TopicInfo>,
+}
+
+impl Topics {
+    /// The cluster as clients of this listener see it.
+    pub fn cluster_info(&self, listener: &str) -> ClusterInfo {
+        let image = self.context.metadata.image();
+        // A node that is cut off cannot tell which brokers are alive. Its clients may still reach the others, so it lists all of
+        // them.
+        let is_cut_off = !self.context.metadata.hears_a_majority();
+        let alive = image.brokers().values().filter(|b| is_cut_off || self.context.liveness.is_alive(b.id));
+        let brokers: Vec<_> = alive.filter_map(|broker| broker_info(broker, listener)).collect();
+        // librdkafka waits for a missing controller without requesting metadata again. Every node forwards changes, so this
+        // one stands in during an election.
+        let candidates = [self.context.metadata.leader(), (!is_cut_off).then(|| self.context.id())];
+        let controller = candidates.into_iter().flatten().find(|id| brokers.iter().any(|it| it.id == *id));
+        ClusterInfo { cluster_id: image.cluster_id().unwrap_or_default().to_owned(), controller, brokers }
+    }
+
+    pub fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
+        self.context
+            .metadata
+            .image()
+            .brokers()
+            .values()
+            .filter_map(|broker| broker_info(broker, listener))
+            .collect()
+    }
+
+    /// The topic as clients see it. This is cached until the metadata or a leadership changes, so that the cost of a produce
+    /// request does not grow with the number of partitions.
+    pub fn topic_info(&self, topic: &Topic) -> Arc<TopicInfo> {
+        let (metadata, leadership) = (self.context.metadata.generation(), self.context.liveness.generation());
+        if let Some(cached) = self.infos.read().get(&topic.id)
+            && (cached.metadata, cached.leadership) == (metadata, leadership)
+        {
+            return cached.info.clone();
+        }
+        let info = self.make_topic_info(topic);
+        self.infos.write().insert(topic.id, Cached { metadata, leadership, info: info.clone() });
+        info
+    }
+
+    /// Drops the cached entries of deleted topics, which are among the `changed` ones if those are known.
+    pub fn forget_deleted(&self, changed: Option<&BTreeSet<Uuid>>) {
+        let (image, mut infos) = (self.context.metadata.image(), self.infos.write());
+        match changed {
+            Some(changed) => changed.iter().for_each(|id| drop(infos.remove(id))),
+            None => infos.retain(|id, _| image.topic_by_id(id).is_some()),
+        }
+    }
+
+    fn make_topic_info(&self, topic: &Topic) -> Arc<TopicInfo> {
+        let partitions = (0..).zip(&topic.partitions).map(|(i, p)| self.partition_info(i, p)).collect();
+        Arc::new(TopicInfo { name: topic.name.clone(), id: topic.id, internal: topic.internal, partitions })
+    }
+
+    fn partition_info(&self, index: i32, partition: &Partition) -> PartitionInfo {
+        let mut replicas = if partition.is_reassigning() {
+            reassignment(String::new(), index, partition).replicas
+        } else {
+            brokers_of(&partition.replicas)
+        };
+        // Java consumers read only from a broker that is listed as a replica.
+        for replica in &partition.read_replicas {
+            if !replicas.contains(&replica.broker) {
+                replicas.push(replica.broker);
+            }
+        }
+        let offline = replicas.iter().copied().filter(|b| !self.context.liveness.is_alive(*b)).collect();
+        let is_served = is_readable(&self.context.metadata.image(), partition);
+        match self.context.liveness.advertised_leadership(partition.group).filter(|_| is_served) {
+            Some(l) => {
+                // In the order of assignment, as Kafka shows it.
+                let isr = replicas
+                    .iter()
+                    .copied()
+                    .filter(|b| l.isr.contains(b) || l.read_isr.contains(b))
+                    .collect();
+                let leader_epoch = leader_epoch(l.term);
+                PartitionInfo { index, leader: Some(l.leader), leader_epoch, replicas, isr, offline }
+            }
+            None => {
+                PartitionInfo { index, leader: None, leader_epoch: -1, replicas, isr: Vec::new(), offline }
+            }
+        }
+    }
+}
+
+/// Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
+/// seem to be out of range. In a standby they may read what is there.
+pub(crate) fn is_readable(image: &MetadataImage, partition: &Partition) -> bool {
+    partition.restoring.as_ref().is_none_or(|from| from.follows && image.following().is_some())
+}
+
+/// Where clients of this listener reach the broker; `None`: it has no such listener.
+pub(crate) fn broker_info(broker: &Broker, listener: &str) -> Option<BrokerInfo> {
+    let address = broker.kafka(listener)?;
+    let (host, port) = (address.host.clone(), address.port);
+    Some(BrokerInfo { id: broker.id, host, port, rack: broker.rack.clone() })
+}
+
+/// A partition that moves, as KIP-455 shows it.
+pub fn reassignment(topic: String, index: i32, partition: &Partition) -> Reassignment {
+    let leaving = partition.moving.as_ref().map(|m| brokers_of(&m.leaving)).unwrap_or_default();
+    Reassignment::new(
+        topic,
+        index,
+        &brokers_of(&partition.replicas),
+        &brokers_of(partition.target()),
+        &leaving,
+    )
+}

@@ -1,0 +1,48 @@
+//! Withholds the names of other principals' groups and clients from previews. One row counts those that are hidden.
+
+use chronik_acl::ResourceType;
+use chronik_admin_types::units::count;
+use chronik_admin_types::v1::{Effect, GroupLoss, TopicClient};
+use chronik_node::base::acl_view::AclView;
+
+/// The beginnings of the rows that stand for a group and not for a client.
+const GROUP_ROWS: [&str; 2] = ["dead letters of group ", "Streams application "];
+
+/// Replaces the groups and clients that the running handler's caller may not see.
+pub fn hide_dependants(effect: &mut Effect) {
+    let Some(view) = AclView::current() else { return };
+    let hidden: Vec<_> = effect.groups.extract_if(.., |loss| !view.sees_group(&loss.group)).collect();
+    if let Some(records) = hidden.iter().map(|loss| loss.records).max() {
+        effect.groups.push(GroupLoss { group: counted(hidden.len(), "hidden group"), records });
+    }
+    clients(&mut effect.clients);
+}
+
+/// Replaces the clients that the running handler's caller may not see.
+pub fn clients(clients: &mut Vec<TopicClient>) {
+    let Some(view) = AclView::current() else { return };
+    let is_visible = |client: &TopicClient| match &*client.principal {
+        "" => {
+            GROUP_ROWS.iter().filter_map(|it| client.client_id.strip_prefix(it)).any(|it| view.sees_group(it))
+        }
+        principal => view.sees(ResourceType::User, principal),
+    };
+    let hidden: Vec<_> = clients.extract_if(.., |client| !is_visible(client)).collect();
+    for client in clients.iter_mut() {
+        client.groups.retain(|group| view.sees_group(group));
+    }
+    if !hidden.is_empty() {
+        clients.push(TopicClient {
+            client_id: counted(hidden.len(), "hidden client"),
+            principal: String::new(),
+            host: String::new(),
+            groups: Vec::new(),
+            write_age_ms: hidden.iter().filter_map(|client| client.write_age_ms).min(),
+            read_age_ms: hidden.iter().filter_map(|client| client.read_age_ms).min(),
+        });
+    }
+}
+
+fn counted(number: usize, noun: &str) -> String {
+    format!("({})", count(number as u64, noun))
+}

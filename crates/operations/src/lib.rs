@@ -1,0 +1,20 @@
+//! The services of a node that serve operators, and the set of all its [`Services`].
+//!
+//! The modules are layers. Each imports only those below it, which the broker's `tests/modules` checks:
+//!
+//! | Layer | Purpose |
+//! |---|---|
+//! | [`Services`] | Connects the services |
+//! | [`status`] | Reports, health and metrics |
+//! | [`placement`], [`reattach`] | Replica and leader moves, and recovery; returns promoted topics to their link |
+//! | [`changes`] | Previews of changes, and their undoing |
+//!
+//! Must never: know anything of HTTP.
+
+pub mod changes;
+pub mod placement;
+pub mod reattach;
+mod services;
+pub mod status;
+
+pub use services::Services;

@@ -1,0 +1,135 @@
+//! The health of the cluster in the last day, and since when it has been as it is, so that a dashboard
+//! opened after an alert shows when the problem began. The node judges the health every few seconds by what
+//! it knows without polling others, if that has changed, and once a minute by the reports of the other nodes.
+//!
+//! Must never: take more than half a percent of a core to judge by what it knows itself, however many partitions there are.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_admin_types::v1::{HealthReport, NodePast};
+use chronik_util::blocking;
+use futures::future::{Ready, ready};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+
+use super::StatusService;
+use chronik_cluster::calls::{JsonCall, Method};
+use chronik_node::base::context::Context;
+use chronik_node::base::tasks::Task;
+use chronik_status::hour::DashboardHistory;
+use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
+
+/// The shortest time between two judgements.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// How often the other nodes are polled for reports. Only they know of their full disks and wrong clocks.
+const POLL_INTERVAL: Duration = Duration::from_mins(1);
+/// The same while a node is starting or has not reported.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Judging takes at most one part in this many of one core's CPU time.
+const SHARE: u32 = 200;
+/// How long to wait for another node's last day.
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What this node remembers.
+#[derive(Default)]
+pub(super) struct Memory {
+    /// This node's measurements of the last day.
+    pub(super) hour: Mutex<Hour>,
+    /// The volume whose free space they have.
+    pub(super) fullest: Mutex<super::volumes::FullestVolume>,
+    /// Since when the cluster has been as it is.
+    pub(super) since: Mutex<Since>,
+    /// The groups that are unavailable.
+    pub(super) elections: Mutex<Elections>,
+}
+
+/// Asks a node for its last day.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct HealthHistoryRequest;
+
+impl JsonCall for HealthHistoryRequest {
+    const METHOD: Method = Method::Past;
+    type Reply = NodeHistory;
+}
+
+/// A node's measurements. Older versions send and read only the hour.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct NodeHistory {
+    #[serde(flatten)]
+    hour: NodePast,
+    day: Option<NodePast>,
+}
+
+/// Judges the cluster whenever it may have changed.
+pub(super) async fn judge(status: Arc<StatusService>, task: Task) {
+    let (mut judged, mut polled_at, mut pause) = (None, None::<Instant>, CHECK_INTERVAL);
+    loop {
+        sleep(pause).await;
+        let Context { metadata, liveness, .. } = &*status.context;
+        let known = (metadata.generation(), liveness.generation(), metadata.leader());
+        let interval = if status.past.since.lock().awaits_reports() { RETRY_INTERVAL } else { POLL_INTERVAL };
+        let polls_peers = polled_at.is_none_or(|at| at.elapsed() >= interval);
+        pause = CHECK_INTERVAL;
+        if polls_peers || judged != Some(known) || status.past.elections.lock().is_pending() {
+            judged = Some(known);
+            polled_at = if polls_peers { Some(Instant::now()) } else { polled_at };
+            pause = CHECK_INTERVAL.max(task.pass(status.judge_now(polls_peers)).await * SHARE);
+        }
+        task.succeed();
+    }
+}
+
+impl StatusService {
+    /// Judges the health of the cluster, by new reports if `polls_peers` is set. Returns the CPU time that judging
+    /// took.
+    async fn judge_now(self: &Arc<Self>, polls_peers: bool) -> Duration {
+        let (reports, operations) = if polls_peers {
+            let (reports, all) = tokio::join!(self.poll_nodes(), self.placement.operations());
+            (reports, all.operations)
+        } else {
+            Default::default()
+        };
+        let status = self.clone();
+        let judged = blocking::compute(move || {
+            let cluster_snapshot = status.cluster_snapshot_from(reports);
+            let (nodes, partitions) = (views::nodes(&cluster_snapshot), views::partitions(&cluster_snapshot));
+            let running = operations.iter().find(|operation| !operation.state.is_finished());
+            let report = views::health(&cluster_snapshot, &nodes, &partitions, running);
+            status.past.since.lock().note(&report, &cluster_snapshot);
+        });
+        judged.await.map_or(Duration::ZERO, |((), took)| took)
+    }
+
+    /// Notes a health report that a caller is about to get, and adds since when things have been so.
+    pub fn remember_health(&self, report: HealthReport, cluster_snapshot: &ClusterSnapshot) -> HealthReport {
+        let mut since = self.past.since.lock();
+        since.note(&report, cluster_snapshot);
+        since.date(report)
+    }
+
+    /// The last day of this node, and of the others that answer in time. Older versions do not support the
+    /// request.
+    pub async fn recall_past(&self) -> DashboardHistory {
+        let mut reachable = self.context.members();
+        reachable.retain(|id| self.context.liveness.is_reachable(*id));
+        let (received, _silent) =
+            self.context.caller.call_nodes(reachable, HealthHistoryRequest, TIMEOUT).await.split();
+        let (mut hours, mut days) = (Vec::new(), Vec::new());
+        for (node_id, NodeHistory { hour, day }) in received {
+            hours.push(NodePast { node_id, ..hour });
+            days.extend(day.map(|day| NodePast { node_id, ..day }));
+        }
+        DashboardHistory::new(hours, days, self.past.since.lock().verdicts(), chronik_cluster::now_ms())
+    }
+
+    /// Reports this node's last day.
+    pub fn report_health_history(
+        self: Arc<Self>,
+        HealthHistoryRequest: HealthHistoryRequest,
+    ) -> Ready<Result<NodeHistory, String>> {
+        let (samples, id) = (self.past.hour.lock(), self.context.id());
+        ready(Ok(NodeHistory { hour: samples.report(id), day: Some(samples.report_day(id)) }))
+    }
+}

@@ -1,0 +1,164 @@
+//! Takes the bytes that connections and replicas have counted, finds their racks and topics, and reports them.
+//!
+//! Must never: add work to a request, or keep a rack that only a client has named.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
+use chronik_config::settings;
+use chronik_kafka::{ClientBytes, RecordApi};
+use chronik_metadata::{BrokerId, MetadataImage};
+use chronik_node::base::acl_view::AclView;
+use chronik_raft::GroupId;
+use chronik_status::traffic::{Meters, report};
+use chronik_util::blocking;
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+
+use super::StatusService;
+use chronik_node::base::errors::{ServiceError, stopping, topic_named, unknown};
+
+/// Requests the flows that a node has counted.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct TrafficRequest {
+    topic: Option<String>,
+}
+
+impl JsonCall for TrafficRequest {
+    const METHOD: Method = Method::Traffic;
+    type Reply = Vec<TrafficFlow>;
+}
+
+/// This node's meters, and when they were last updated.
+#[derive(Default)]
+pub(super) struct TrafficState {
+    meters: Meters,
+    updated: Option<Instant>,
+}
+
+impl StatusService {
+    /// Returns the metadata, after checking that it has the topic and the node of a filter.
+    pub(super) async fn image_with(
+        &self,
+        topic: Option<&str>,
+        node: Option<BrokerId>,
+    ) -> Result<Arc<MetadataImage>, ServiceError> {
+        let mut image = self.context.metadata.image();
+        if let Some(topic) = topic.filter(|topic| image.topic(topic).is_none()) {
+            image = self.context.current_image().await?;
+            topic_named(&image, topic)?;
+        }
+        if let Some(node) = node.filter(|node| !image.registered(*node)) {
+            let message = format!("no member of the cluster has the id {node}");
+            return Err(unknown("unknown_node", message, None, "chronikctl node list"));
+        }
+        Ok(image)
+    }
+
+    /// The traffic of the nodes that respond in time.
+    pub async fn traffic(self: Arc<Self>, filter: TrafficFilter) -> Result<RackTraffic, ServiceError> {
+        let image = self.image_with(filter.topic.as_deref(), filter.node).await?;
+        let nodes = image
+            .brokers()
+            .values()
+            .filter(|it| it.rack.is_some() && filter.node.is_none_or(|id| id == it.id));
+        let nodes: Vec<BrokerId> = nodes.map(|node| node.id).collect();
+        let request = TrafficRequest { topic: filter.topic.clone() };
+        let (flows, missing_nodes) =
+            self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT).await.split();
+        let view = AclView::current();
+        let combine = move || {
+            let mut flows = flows.into_values().flatten().collect();
+            if let Some(view) = &view {
+                super::visible_clients::flows(view, &mut flows);
+            }
+            report(&image, flows, &filter)
+        };
+        let (traffic, _) = blocking::compute(combine).await.ok_or_else(stopping)?;
+        Ok(RackTraffic { missing_nodes, ..traffic })
+    }
+
+    /// The flows that this node has counted.
+    pub async fn report_traffic(
+        self: Arc<Self>,
+        request: TrafficRequest,
+    ) -> Result<Vec<TrafficFlow>, String> {
+        let read = move || {
+            self.update_traffic();
+            self.traffic.lock().meters.flows(request.topic.as_deref())
+        };
+        blocking::compute(read)
+            .await
+            .map(|(flows, _)| flows)
+            .ok_or_else(|| "this node is stopping".to_owned())
+    }
+
+    pub(super) fn traffic_counters(&self) -> chronik_status::traffic::Counters {
+        self.update_traffic();
+        self.traffic.lock().meters.counters()
+    }
+
+    /// Moves what has been counted into the meters. Visits every connection.
+    pub(super) fn update_traffic(&self) {
+        let mut state = self.traffic.lock();
+        let clients = self.ports.traffic.take_record_bytes();
+        let (replicated, forwarded) =
+            (self.context.groups.take_sent_bytes(), self.records.take_forwarded_bytes());
+        let Some(rack) = self.context.config.rack.as_deref() else { return };
+        let (image, ranges) =
+            (self.context.metadata.image(), self.context.live_config.get().get(&settings::CLIENT_RACKS));
+        let paths = clients
+            .iter()
+            .flat_map(|client| client_paths(&image, rack, ranges.rack_of(client.address), client))
+            .chain(node_paths(&image, rack, TrafficKind::Replication, replicated))
+            .chain(node_paths(&image, rack, TrafficKind::Forward, forwarded));
+        let elapsed = state.updated.replace(Instant::now()).map(|at| at.elapsed()).unwrap_or_default();
+        state.meters.record(elapsed, paths);
+    }
+}
+
+/// The rack of the client's address takes precedence over its `client.rack`, which may be wrong.
+fn client_paths(
+    image: &MetadataImage,
+    own_rack: &str,
+    rack_of_address: Option<&str>,
+    client: &ClientBytes,
+) -> impl Iterator<Item = (TrafficPath, u64)> {
+    client.topics.iter().map(move |((topic, api), bytes)| {
+        let named = client.rack.as_deref().filter(|rack| image.brokers_in(rack).next().is_some());
+        let (node, rack) = (Some(own_rack), rack_of_address.or(named));
+        let (kind, from, to) = match api {
+            RecordApi::Produce => (TrafficKind::Produce, rack, node),
+            RecordApi::Fetch => (TrafficKind::Fetch, node, rack),
+            RecordApi::ShareFetch => (TrafficKind::ShareFetch, node, rack),
+        };
+        let path = TrafficPath {
+            kind,
+            from_rack: from.map(str::to_owned),
+            to_rack: to.map(str::to_owned),
+            topic: image.topic_by_id(topic).map(|topic| topic.name.clone()),
+            client_id: Some(client.client_id.clone()),
+            has_client_rack: kind == TrafficKind::Fetch && rack.is_some() && client.rack.as_deref() == rack,
+        };
+        (path, *bytes)
+    })
+}
+
+fn node_paths(
+    image: &MetadataImage,
+    own_rack: &str,
+    kind: TrafficKind,
+    sent: impl IntoIterator<Item = ((GroupId, BrokerId), u64)>,
+) -> impl Iterator<Item = (TrafficPath, u64)> {
+    let mut sums = BTreeMap::<_, u64>::new();
+    for ((group, to), bytes) in sent {
+        let topic = image.partition(group).map(|(topic, _, _)| &topic.name);
+        *sums.entry((topic, image.broker(to).and_then(|broker| broker.rack.as_ref()))).or_default() += bytes;
+    }
+    sums.into_iter().map(move |((topic, to_rack), bytes)| {
+        let (from_rack, to_rack, topic) = (Some(own_rack.to_owned()), to_rack.cloned(), topic.cloned());
+        (TrafficPath { kind, from_rack, to_rack, topic, client_id: None, has_client_rack: false }, bytes)
+    })
+}
