@@ -24,6 +24,9 @@ pub struct AddNodeRequest {
     /// The address of its admin API; defaults to port `10000 + node_id` on the host of `raft_addr`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub admin_addr: Option<HostPort>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -96,6 +99,9 @@ pub struct RebalanceRequest {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CancelRequest {
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

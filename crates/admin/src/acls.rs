@@ -83,7 +83,7 @@ async fn list_acls(
 }
 
 async fn create_acls(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (CreateAclsRequest { mut acls, reason }, dry_run) = dry_run::read(body).await?;
+    let (CreateAclsRequest { mut acls, reason, .. }, dry_run) = dry_run::read(body).await?;
     for entry in &mut acls {
         normalize(&mut entry.principal, &mut entry.host);
     }

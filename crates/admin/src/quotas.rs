@@ -52,7 +52,7 @@ async fn list_quotas(State(backend): Backend) -> Json<Quotas> {
 }
 
 async fn alter_quota(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (AlterQuotaRequest { entity, limits, reason }, dry_run) = dry_run::read(body).await?;
+    let (AlterQuotaRequest { entity, limits, reason, .. }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("quota.set", quota_entity_text(&entity), dry_run, reason.as_ref());
     if dry_run {
         return audit
@@ -65,7 +65,7 @@ async fn alter_quota(State(backend): Backend, body: Body) -> Result<Response, Ap
 
 /// Returns the deleted quota.
 async fn delete_quota(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (DeleteQuotaRequest { entity, reason }, dry_run) = dry_run::read(body).await?;
+    let (DeleteQuotaRequest { entity, reason, .. }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("quota.delete", quota_entity_text(&entity), dry_run, reason.as_ref());
     let response = async move {
         // An empty change returns the present quota, in whichever way the entity is written: an address has several

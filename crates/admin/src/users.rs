@@ -68,7 +68,7 @@ async fn list_users(State(backend): Backend) -> Json<Users> {
 }
 
 async fn create_user(State(backend): Backend, body: Body) -> Result<Response, ApiError> {
-    let (CreateUserRequest { name, password, reason }, dry_run) = dry_run::read(body).await?;
+    let (CreateUserRequest { name, password, reason, .. }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("user.create", format!("user {name}"), dry_run, reason.as_ref());
     let response = async move {
         if is_known(&*backend, &name) {
@@ -92,7 +92,7 @@ async fn change_password(
     Name(name): Name,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let (SetPasswordRequest { password, keep_old_ms, reason }, dry_run) = dry_run::read(body).await?;
+    let (SetPasswordRequest { password, keep_old_ms, reason, .. }, dry_run) = dry_run::read(body).await?;
     let audit = Audit::new("user.password", format!("user {name}"), dry_run, reason.as_ref());
     let response = async move {
         if !is_known(&*backend, &name) {

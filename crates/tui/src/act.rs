@@ -201,9 +201,10 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
             let response = client.move_replicas(topic, *partition, &request).await;
             response.map(|view| planned_or_started(&view, dry_run))
         }
-        Act::CancelOperation(id) => {
-            client.cancel_operation(*id, &CancelRequest { reason }).await.map(|view| vec![started(&view)])
-        }
+        Act::CancelOperation(id) => client
+            .cancel_operation(*id, &CancelRequest { dry_run: false, reason })
+            .await
+            .map(|view| vec![started(&view)]),
     };
     lines.map_err(|error| error.to_string())
 }

@@ -70,6 +70,9 @@ pub struct AclEntry {
 pub struct CreateAclsRequest {
     /// The entries; those that exist already may be among them.
     pub acls: Vec<AclEntry>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -337,6 +337,9 @@ pub struct PromoteRequest {
     /// Skip the records that are missing or corrupt in the archive. Otherwise they cause the problem `archive_incomplete`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accept_loss: bool,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -86,6 +86,9 @@ pub struct NewKeyRequest {
     /// The Kafka principal whose ACLs limit the key, such as `User:team-a`. It requires ACLs and feature level 19.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub principal: Option<String>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -94,7 +97,15 @@ pub struct NewKeyRequest {
 impl NewKeyRequest {
     /// Requests a key that has only the rights of its role, and never expires.
     pub fn new(name: String, role: Role) -> Self {
-        Self { name, role, allow: BTreeSet::new(), expires_in_ms: None, principal: None, reason: None }
+        Self {
+            name,
+            role,
+            allow: BTreeSet::new(),
+            expires_in_ms: None,
+            principal: None,
+            dry_run: false,
+            reason: None,
+        }
     }
 }
 
@@ -140,6 +151,9 @@ impl CreatedKey {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeKeyRequest {
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

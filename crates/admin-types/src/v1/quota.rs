@@ -62,6 +62,9 @@ pub struct AlterQuotaRequest {
     pub entity: QuotaEntity,
     /// Limits to set; `null` removes one.
     pub limits: BTreeMap<String, Option<f64>>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -74,6 +77,9 @@ pub struct DeleteQuotaRequest {
     /// The quota entity.
     #[schema(value_type = BTreeMap<String, Option<String>>)]
     pub entity: QuotaEntity,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -67,6 +67,9 @@ pub struct CreateUserRequest {
     /// The password; if absent, the cluster generates one and returns it once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -83,6 +86,9 @@ pub struct SetPasswordRequest {
     /// older password expires immediately. The new password supports the same mechanisms as the old one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keep_old_ms: Option<u64>,
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -105,6 +111,9 @@ pub struct NewPassword {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DeleteUserRequest {
+    /// Validate the request without applying it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dry_run: bool,
     /// Reason to record in the audit log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,

@@ -94,7 +94,7 @@ impl ClusterCommand {
                 let what = format!("cancel operation {}", args.id);
                 if dry_run {
                     let (client, request) =
-                        (call.client(&args.common)?, CancelRequest { reason: args.reason });
+                        (call.client(&args.common)?, CancelRequest { dry_run: false, reason: args.reason });
                     let proposal = Proposal::CancelOperation(args.id, &request);
                     return validate(
                         &client,

@@ -294,7 +294,7 @@ impl RevokeArgs {
         }
         let effect = format!("revoke key {} and end its sessions", self.id);
         call.pass(&self.change, &effect, Risk::Destructive)?;
-        let request = RevokeKeyRequest { reason: self.change.intent.reason };
+        let request = RevokeKeyRequest { dry_run: false, reason: self.change.intent.reason };
         if self.change.dry_run {
             return validate(&client, &self.common, &effect, Proposal::RevokeKey(&self.id, &request)).await;
         }

@@ -53,6 +53,7 @@ impl PromoteArgs {
             without_archive: self.without_archive,
             force: self.force,
             accept_loss: self.accept_loss,
+            dry_run: false,
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {

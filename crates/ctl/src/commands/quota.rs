@@ -184,7 +184,7 @@ impl SetArgs {
         let effect = format!("set the quota for {}", quota_entity_text(&entity));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
-        let request = AlterQuotaRequest { entity, limits, reason: self.change.intent.reason };
+        let request = AlterQuotaRequest { entity, limits, dry_run: false, reason: self.change.intent.reason };
         let report = if self.change.dry_run {
             validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await?
         } else {
@@ -205,7 +205,7 @@ impl DeleteArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let reason = self.change.intent.reason;
         if self.limits.is_empty() {
-            let request = DeleteQuotaRequest { entity, reason };
+            let request = DeleteQuotaRequest { entity, dry_run: false, reason };
             if self.change.dry_run {
                 return validate(&client, &self.common, &effect, Proposal::DeleteQuota(&request)).await;
             }
@@ -218,7 +218,7 @@ impl DeleteArgs {
             ));
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
-        let request = AlterQuotaRequest { entity, limits, reason };
+        let request = AlterQuotaRequest { entity, limits, dry_run: false, reason };
         if self.change.dry_run {
             return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
         }

@@ -220,8 +220,12 @@ impl CreateArgs {
         let effect = format!("create user {}", self.given.name);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let password = self.given.password()?;
-        let request =
-            CreateUserRequest { name: self.given.name, password, reason: self.change.intent.reason };
+        let request = CreateUserRequest {
+            name: self.given.name,
+            password,
+            dry_run: false,
+            reason: self.change.intent.reason,
+        };
         if self.change.dry_run {
             let report = validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await?;
             warn_of_spaces(call, request.password.as_deref());
@@ -245,7 +249,12 @@ impl PasswordArgs {
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         let password = self.given.password()?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
-        let request = SetPasswordRequest { password, keep_old_ms, reason: self.change.intent.reason.clone() };
+        let request = SetPasswordRequest {
+            password,
+            keep_old_ms,
+            dry_run: false,
+            reason: self.change.intent.reason.clone(),
+        };
         if self.change.dry_run {
             let proposal = Proposal::SetPassword(&self.given.name, &request);
             let report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;
@@ -315,7 +324,7 @@ impl DeleteArgs {
             &DependantsRequest { delete_users: vec![name.clone()], ..DependantsRequest::default() },
         )
         .await;
-        let request = DeleteUserRequest { reason: self.change.intent.reason.clone() };
+        let request = DeleteUserRequest { dry_run: false, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             let proposal = Proposal::DeleteUser(name, &request);
             let mut report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;

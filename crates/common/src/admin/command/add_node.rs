@@ -49,6 +49,7 @@ impl AddNodeArgs {
             wal_addr: self.wal.clone(),
             raft_addr: self.raft.clone(),
             admin_addr: self.admin_addr.clone(),
+            dry_run: false,
             reason: self.reason.clone(),
         }
     }

@@ -133,7 +133,8 @@ impl WatchArgs {
 impl CancelArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
         let client = session.client(&self.common)?;
-        let view = client.cancel_operation(self.id, &CancelRequest { reason: self.reason }).await?;
+        let view =
+            client.cancel_operation(self.id, &CancelRequest { dry_run: false, reason: self.reason }).await?;
         Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
     }
 }

@@ -93,18 +93,27 @@ impl Sender<'_> {
             let reason = self.reason.clone();
             let outcome = match phase[0].step.clone() {
                 Step::AlterQuota(entity, limits) => {
-                    client.dry_run(Proposal::AlterQuota(&AlterQuotaRequest { entity, limits, reason })).await
+                    client
+                        .dry_run(Proposal::AlterQuota(&AlterQuotaRequest {
+                            entity,
+                            limits,
+                            dry_run: false,
+                            reason,
+                        }))
+                        .await
                 }
                 _ if !client.is_bound() => continue,
                 Step::CreateUser(name) => {
-                    let request = CreateUserRequest { name, password: None, reason };
+                    let request = CreateUserRequest { name, password: None, dry_run: false, reason };
                     client.dry_run(Proposal::CreateUser(&request)).await
                 }
                 Step::DeleteUser(name) => {
-                    client.dry_run(Proposal::DeleteUser(&name, &DeleteUserRequest { reason })).await
+                    client
+                        .dry_run(Proposal::DeleteUser(&name, &DeleteUserRequest { dry_run: false, reason }))
+                        .await
                 }
                 Step::CreateAcl(acl) => {
-                    let request = CreateAclsRequest { acls: vec![acl.into()], reason };
+                    let request = CreateAclsRequest { acls: vec![acl.into()], dry_run: false, reason };
                     client.dry_run(Proposal::CreateAcls(&request)).await
                 }
                 Step::DeleteAcl(acl) => {
@@ -149,22 +158,24 @@ impl Sender<'_> {
         match steps.first().cloned() {
             Some(Step::CreateUser(name)) => {
                 return Ok(client
-                    .create_user(&CreateUserRequest { name, password: None, reason })
+                    .create_user(&CreateUserRequest { name, password: None, dry_run: false, reason })
                     .await?
                     .password);
             }
             Some(Step::DeleteUser(name)) => {
-                drop(client.delete_user(&name, &DeleteUserRequest { reason }).await?);
+                drop(client.delete_user(&name, &DeleteUserRequest { dry_run: false, reason }).await?);
             }
             Some(Step::CreateAcl(_)) => {
-                client.create_acls(&CreateAclsRequest { acls: acls.collect(), reason }).await?;
+                client
+                    .create_acls(&CreateAclsRequest { acls: acls.collect(), dry_run: false, reason })
+                    .await?;
             }
             Some(Step::DeleteAcl(_)) => {
                 let filters = acls.map(exactly).collect();
                 client.delete_acls(&DeleteAclsRequest { filters, dry_run: false, reason }).await?;
             }
             Some(Step::AlterQuota(entity, limits)) => {
-                client.alter_quota(&AlterQuotaRequest { entity, limits, reason }).await?;
+                client.alter_quota(&AlterQuotaRequest { entity, limits, dry_run: false, reason }).await?;
             }
             Some(Step::AlterGroup(group, config)) => {
                 client

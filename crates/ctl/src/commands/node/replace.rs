@@ -122,7 +122,15 @@ impl ReplaceArgs {
         match (state, self.kafka.clone(), self.wal.clone(), self.raft.clone()) {
             (None | Some(NodeState::Invited), Some(kafka_addr), Some(wal_addr), Some(raft_addr)) => {
                 let (admin_addr, reason) = (self.admin_addr.clone(), self.change.intent.reason.clone());
-                Ok(Some(AddNodeRequest { node_id, kafka_addr, wal_addr, raft_addr, admin_addr, reason }))
+                Ok(Some(AddNodeRequest {
+                    node_id,
+                    kafka_addr,
+                    wal_addr,
+                    raft_addr,
+                    admin_addr,
+                    dry_run: false,
+                    reason,
+                }))
             }
             (Some(NodeState::Draining), ..) => {
                 Err(CommandError::Usage(format!("node {node_id} is being removed; name another node")))
