@@ -11,6 +11,7 @@
 //! receives. Must never: hold a secret, or one entry for each of thousands of partitions that one cause has touched.
 
 mod changes;
+mod consequences;
 pub mod deletions;
 pub mod destructive;
 pub mod entry;
@@ -29,6 +30,7 @@ pub mod values;
 use chronik_admin_types::v1::Truncation;
 
 pub use chronik_metadata::Subject;
+pub use consequences::Consequences;
 pub use deletions::Deletions;
 pub use entry::{Change, Entry};
 pub use exact::ExactChange;
