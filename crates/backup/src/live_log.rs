@@ -30,7 +30,7 @@ pub(super) struct LeaderLog<'c> {
 
 /// See [`LiveLog::checksums`].
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ChecksumsRequest {
+pub struct ChecksumsRequest {
     group: GroupId,
     offsets: Range<i64>,
 }
@@ -48,7 +48,7 @@ impl LeaderCall for ChecksumsRequest {
 
 /// The offsets of a partition that the archive must have.
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
-pub(crate) struct ArchivedOffsets {
+pub struct ArchivedOffsets {
     /// The log start offset.
     pub(super) start: i64,
     /// The records below this offset must be in segments, because they may leave the disks.
@@ -59,7 +59,7 @@ pub(crate) struct ArchivedOffsets {
 
 /// See [`LeaderLog::archived_offsets`].
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ArchivedOffsetsRequest(GroupId);
+pub struct ArchivedOffsetsRequest(GroupId);
 
 impl JsonCall for ArchivedOffsetsRequest {
     const METHOD: Method = Method::ArchivedOffsets;
@@ -74,7 +74,7 @@ impl LeaderCall for ArchivedOffsetsRequest {
 
 /// See [`LeaderLog::relist`].
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct RelistRequest(GroupId);
+pub struct RelistRequest(GroupId);
 
 impl JsonCall for RelistRequest {
     const METHOD: Method = Method::RelistArchive;

@@ -176,7 +176,7 @@ impl Links {
         run.and_then(|run| run.parse().ok()).unwrap_or_else(|| (self.context.new_id)())
     }
 
-    async fn propose(&self, change: LinkChange) -> Result<(), ServiceError> {
+    pub async fn propose(&self, change: LinkChange) -> Result<(), ServiceError> {
         self.context.metadata.propose(change.into(), TIMEOUT).await?;
         Ok(())
     }

@@ -28,7 +28,7 @@ const MAX_BOOTSTRAP: usize = 64;
 /// The lowest rate, in bytes per second. Below it, a single batch would take minutes.
 const MIN_RATE: u64 = 10_000;
 
-pub(super) fn link_named(image: &MetadataImage, name: &str) -> Result<Arc<Link>, ServiceError> {
+pub fn link_named(image: &MetadataImage, name: &str) -> Result<Arc<Link>, ServiceError> {
     image.link_named(name).cloned().ok_or_else(|| {
         let names: Vec<&str> = image.links().map(|link| link.name.as_str()).collect();
         let message = format!("link '{}' does not exist", shortened(name));
@@ -284,13 +284,13 @@ impl Links {
     }
 
     /// The metadata with every change that was made before the call.
-    pub(super) async fn current_image(&self) -> Result<Arc<MetadataImage>, ServiceError> {
+    pub async fn current_image(&self) -> Result<Arc<MetadataImage>, ServiceError> {
         self.context.metadata.catch_up(TIMEOUT).await?;
         Ok(self.context.metadata.image())
     }
 
     /// Connects to the source as the link would.
-    pub(super) async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
+    pub async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
         let source = self.source(link).map_err(bad)?;
         let (message, remedy) = match timeout(PROBE_TIMEOUT, source.topology(None)).await {
             Ok(Ok(topology)) => return Ok((source, topology)),

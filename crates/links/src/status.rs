@@ -27,7 +27,7 @@ const FAILING_AFTER_MS: u64 = 5_000;
 
 /// What one node asks of another about links. Only clusters of feature level 13 have any.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum LinkCall {
+pub enum LinkCall {
     /// Report on the partitions of this link that the node leads.
     Report(Uuid),
     /// Compare a partition with its source, continuing this run.
@@ -36,7 +36,7 @@ pub(crate) enum LinkCall {
 
 /// The answer to a [`LinkCall`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum LinkReply {
+pub enum LinkReply {
     /// The round comes from the metadata leader.
     Report(Vec<PartitionReport>, Option<Round>),
     Verified(Result<LinkVerification, PeerError>),

@@ -29,7 +29,7 @@ const PIECE: usize = 4 << 20;
 
 /// Asks a node to verify its replica of a group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct VerifyRequest {
+pub struct VerifyRequest {
     group: GroupId,
     /// The replica that is corrupt, on the node that asks.
     damaged: Replica,

@@ -31,14 +31,14 @@ const FENCED_FOR: Duration = Duration::from_mins(1);
 
 /// Fences a node's replicas of these partitions, or ends that.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum FenceRequest {
+pub enum FenceRequest {
     Begin(Vec<GroupId>),
     End(Vec<GroupId>),
 }
 
 /// The response to a [`FenceRequest`]. The greatest one of all replicas counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) enum FenceOutcome {
+pub enum FenceOutcome {
     Done,
     Unavailable,
     NotEmpty,

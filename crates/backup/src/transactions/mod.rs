@@ -126,7 +126,7 @@ pub(super) async fn settled_end(store: &Store, log: &ArchivedLog, end: i64) -> R
 
 /// How a copy treats commit markers.
 #[derive(Clone, Copy)]
-pub(super) enum CommitRule<'a> {
+pub enum CommitRule<'a> {
     /// Those of these transactions become abort markers.
     Abort(&'a [AbortedAfter]),
     /// The copy ends before the first one that the cut does not keep; without a cut, before any.

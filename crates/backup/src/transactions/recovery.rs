@@ -19,10 +19,10 @@ use crate::restore::searched;
 
 /// The archive's view of the transactions in a recovery.
 #[derive(Default)]
-pub(crate) struct ArchivedTransactions {
+pub struct ArchivedTransactions {
     /// The transactional ids, by producer id.
-    pub(crate) ids: HashMap<i64, String>,
-    pub(crate) warnings: Vec<String>,
+    pub ids: HashMap<i64, String>,
+    pub warnings: Vec<String>,
 }
 
 impl Archive {

@@ -20,7 +20,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Asks a node to archive what it has now.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct FlushRequest;
+pub struct FlushRequest;
 
 impl JsonCall for FlushRequest {
     const METHOD: Method = Method::FlushArchive;

@@ -13,7 +13,7 @@ use chronik_partition::{LivePartition, ReadError};
 use crate::Archive;
 
 /// Whole batches with what the archive says of them.
-pub(crate) struct Gathered {
+pub struct Gathered {
     pub(crate) run: Run,
     pub(crate) pieces: Vec<Bytes>,
 }

@@ -58,7 +58,7 @@ pub(super) struct Progress {
 
 /// Asks a node how far its replica is clean.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct CleanedLogRequest {
+pub struct CleanedLogRequest {
     group: GroupId,
     /// The replica that is meant.
     replica: Replica,

@@ -84,7 +84,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Asks a node for what its replica has of some entries.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ChecksumRequest {
+pub struct ChecksumRequest {
     group: GroupId,
     /// The replica that is meant.
     replica: Replica,
@@ -108,7 +108,7 @@ impl JsonCall for ChecksumRequest {
 
 /// Notifies a node of a group's scrub state.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ScrubUpdate {
+pub struct ScrubUpdate {
     group: GroupId,
     /// The replica that is meant.
     replica: Replica,

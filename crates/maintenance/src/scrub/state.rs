@@ -27,7 +27,7 @@ const SOON: Duration = Duration::from_hours(1);
 
 /// What scrubbing has shown of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ScrubState {
+pub struct ScrubState {
     /// When the group was last scrubbed, in milliseconds since 1970, even if some replicas could not be read; 0 if it never was,
     /// or if it is to be scrubbed at once.
     pub(super) tried_at_ms: i64,
@@ -38,7 +38,7 @@ pub(crate) struct ScrubState {
 
 /// A difference between the replicas of a group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Divergence {
+pub struct Divergence {
     /// The index of the first entry that differs.
     pub(super) entry: u64,
     pub(super) difference: Difference,
@@ -61,14 +61,14 @@ impl ScrubState {
     }
 
     /// The difference, as it is reported to other nodes.
-    pub(crate) fn difference(&self) -> Option<DifferenceReport> {
+    pub fn difference(&self) -> Option<DifferenceReport> {
         let Difference { from_offset, end_offset, ref copies, is_decided } = self.found.as_ref()?.difference;
         let copies = copies.iter().map(|nodes| CopyReport { nodes: nodes.clone() }).collect();
         Some(DifferenceReport { from_offset, end_offset, copies, is_decided })
     }
 
     /// When all replicas were last read through and were the same, in milliseconds since 1970.
-    pub(crate) fn scrubbed_at_ms(&self) -> Option<i64> {
+    pub fn scrubbed_at_ms(&self) -> Option<i64> {
         self.scrubbed_at_ms
     }
 }

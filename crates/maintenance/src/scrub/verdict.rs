@@ -12,7 +12,7 @@ use chronik_metadata::BrokerId;
 
 /// A replica's response about a range of entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ChecksumResponse {
+pub enum ChecksumResponse {
     /// The checksum of the entries.
     Sum(u64),
     /// The same from a replica that has completed the requested cleaning. Only sent to a leader that names one.

@@ -67,7 +67,7 @@ pub struct Context {
     pub contacts: Contacts,
     pub tasks: Tasks,
     pub new_id: NewId,
-    pub(crate) host_name: HostName,
+    pub host_name: HostName,
     /// Whether this node has read a fence in the archive that the metadata lacks.
     pub has_unrecorded_fence: AtomicBool,
     /// The memory and file descriptors that the node may use.

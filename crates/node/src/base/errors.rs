@@ -27,7 +27,7 @@ pub struct ServiceError {
     /// A stable code, such as `unknown_topic`.
     pub code: &'static str,
     /// A summary that is more specific than the kind.
-    pub(crate) title: Option<&'static str>,
+    pub title: Option<&'static str>,
     /// What happened to which object.
     pub message: String,
     /// What to do next.

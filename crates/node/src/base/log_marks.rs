@@ -25,7 +25,7 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Requests the marks of these partitions from their leader.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct LogMarksRequest(Vec<GroupId>);
+pub struct LogMarksRequest(Vec<GroupId>);
 
 impl JsonCall for LogMarksRequest {
     const METHOD: Method = Method::LogMarks;

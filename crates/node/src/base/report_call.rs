@@ -8,7 +8,7 @@ use chronik_metadata::BrokerId;
 use chronik_status::{NodeReport, NodeReportRequest};
 
 /// Asks a node for its report. Request and reply are protobuf, because a report of thousands of groups is asked for every second.
-pub struct NodeReportCall(pub(crate) NodeReportRequest);
+pub struct NodeReportCall(pub NodeReportRequest);
 
 impl Call for NodeReportCall {
     const METHOD: Method = Method::Survey;

@@ -43,7 +43,7 @@ impl Writer {
 
 /// Asks a coordinator for the serial of the transaction that these partitions are a part of.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Register {
+pub struct Register {
     pub(crate) writer: Writer,
     /// Not their names: a coordinator that is behind might take these for an earlier topic.
     pub(crate) groups: Vec<GroupId>,

@@ -55,7 +55,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Why a partition did not get its records now.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RestoreError {
+pub enum RestoreError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
@@ -93,7 +93,7 @@ pub(crate) enum RestoreError {
 }
 
 /// A partition led here that gets records from an archive.
-pub(crate) struct LedPartition {
+pub struct LedPartition {
     pub(crate) partition: Arc<LivePartition>,
     /// The term in which this node leads it. In another one, another leader may have continued.
     pub(crate) term: u64,

@@ -137,7 +137,7 @@ impl From<Duration> for Period {
 }
 
 /// The result of a pass of a periodic task.
-pub(crate) trait Outcome {
+pub trait Outcome {
     fn into_result(self) -> Result<(), impl Display>;
 }
 

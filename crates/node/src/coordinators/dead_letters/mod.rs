@@ -33,7 +33,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The cause and remedy of the last failure, by partition and group.
 #[derive(Default)]
-pub(crate) struct DeadLetterErrors(Mutex<BTreeMap<GroupId, BTreeMap<String, String>>>);
+pub struct DeadLetterErrors(Mutex<BTreeMap<GroupId, BTreeMap<String, String>>>);
 
 impl DeadLetterErrors {
     pub(crate) fn get(&self, partition: GroupId, group: &str) -> Option<String> {

@@ -49,7 +49,7 @@ const MAX_REPORTED: usize = 100;
 
 /// What there is to read from an offset on, as reported by the partition's leader.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct Unread {
+pub struct Unread {
     pub(crate) group: GroupId,
     pub(crate) offset: i64,
     /// How many transaction markers and compacted offsets come before the first unread record. Many consumers commit the
@@ -84,7 +84,7 @@ pub(crate) struct Lags {
 pub type TopicLags = Arc<LagReport>;
 
 /// The result of one examination of these groups.
-pub(crate) struct LagReport {
+pub struct LagReport {
     topics: Vec<TopicLag>,
     /// The assessments of their consumers, by group.
     pub(super) assessments: BTreeMap<String, Vec<Assessment>>,

@@ -7,9 +7,9 @@ use chronik_status::consumers::{STUCK_MS, waiting_since_ms};
 
 /// What a partition's log holds, as its leader says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Bounds {
+pub struct Bounds {
     pub(crate) log_start: i64,
-    pub(crate) high_watermark: i64,
+    pub high_watermark: i64,
 }
 
 impl Bounds {

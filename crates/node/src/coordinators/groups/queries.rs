@@ -25,7 +25,7 @@ pub(super) const UNTIL_READY: Timeouts = Timeouts { response: CALL_TIMEOUT, retr
 
 /// What one node asks of another about consumer groups.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum GroupQuery {
+pub enum GroupQuery {
     /// All groups that the node coordinates.
     List,
     /// Like `List`, and which of these partitions of `__consumer_offsets` the list covers. Older versions do
@@ -71,7 +71,7 @@ pub(crate) enum GroupQuery {
 
 /// The answer to a [`GroupQuery`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum GroupReply {
+pub enum GroupReply {
     Groups(Vec<GroupReport>),
     GroupsIn(Vec<GroupReport>, Vec<GroupId>),
     Changed,

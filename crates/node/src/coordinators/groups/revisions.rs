@@ -35,7 +35,7 @@ type Changes = BTreeMap<(String, i32), Option<Committed>>;
 
 /// A request about the offsets of one group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum OffsetsCall {
+pub enum OffsetsCall {
     /// Return all committed offsets.
     Fetch,
     /// Commit these offsets.
@@ -50,7 +50,7 @@ pub(crate) enum OffsetsCall {
 
 /// The response to an [`OffsetsCall`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum OffsetsReply {
+pub enum OffsetsReply {
     Fetched(Vec<Offset>),
     /// The offsets that changed; for a dry run, those that would.
     Revised(OffsetsRevision),

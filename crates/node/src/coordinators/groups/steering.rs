@@ -22,7 +22,7 @@ use crate::data::record_access::RecordAccess;
 
 /// A change that the coordinator of a running group makes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum SteeringCall {
+pub enum SteeringCall {
     /// Pause or resume these partitions, or the whole group.
     Pause { partitions: Option<Vec<(String, i32)>>, pauses: bool },
     /// Set these offsets.

@@ -27,7 +27,7 @@ const MAX_EXPORTED_BYTES: usize = 16 << 20;
 
 /// Operations on the state of one share group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ShareStateCall {
+pub struct ShareStateCall {
     pub(super) group: String,
     pub(super) operations: Vec<(GroupId, Operation)>,
 }
@@ -77,7 +77,7 @@ pub struct ShareOffsets {
 
 /// The committed state after an operation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Outcome {
+pub struct Outcome {
     pub(super) offsets: ShareOffsets,
     /// 0 if the group has no state.
     pub(super) revision: u64,

@@ -22,7 +22,7 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Gives a candidate for the leadership the present locks.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct LocksCall(LockTransfer);
+pub struct LocksCall(LockTransfer);
 
 impl JsonCall for LocksCall {
     const METHOD: Method = Method::ShareLocks;
@@ -40,7 +40,7 @@ pub struct ForwardedAcknowledgements {
 
 /// What became of [`ForwardedAcknowledgements`].
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum ForwardOutcome {
+pub enum ForwardOutcome {
     Committed,
     NotLeader,
     Rejected,

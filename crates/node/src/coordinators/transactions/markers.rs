@@ -29,7 +29,7 @@ const TIMEOUTS: Timeouts = Timeouts::once(Duration::from_millis(2_500));
 
 /// Asks a node to append a marker to partitions that it leads.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct WriteMarkers {
+pub struct WriteMarkers {
     marker: NewMarker,
     groups: Vec<GroupId>,
 }
@@ -43,7 +43,7 @@ impl JsonCall for WriteMarkers {
 impl LeaderCall for WriteMarkers {}
 
 /// The cluster as this node's coordinator sees it.
-pub(crate) struct Markers {
+pub struct Markers {
     pub(super) context: Arc<Context>,
     pub(super) topics: Arc<Topics>,
     pub(super) groups: Arc<ConsumerGroups>,

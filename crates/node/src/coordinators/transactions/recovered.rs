@@ -39,7 +39,7 @@ const ADVICE: &str = "stop transactional applications, and start them only after
 
 /// Requests the outcomes of transactions from the coordinators on a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct OutcomesRequest(Vec<InDoubt>);
+pub struct OutcomesRequest(Vec<InDoubt>);
 
 /// The transactional id and the verdict, by the position of the transaction in the request.
 type Verdicts = BTreeMap<usize, (String, Verdict)>;

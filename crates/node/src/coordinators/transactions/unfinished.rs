@@ -18,7 +18,7 @@ use chronik_metadata::TRANSACTION_STATE;
 
 /// A transaction that is open, or lacks markers.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Unfinished {
+pub struct Unfinished {
     /// The transactional id.
     pub(crate) id: String,
     pub(crate) producer: ProducerEpoch,
@@ -67,7 +67,7 @@ pub(crate) struct InquiryResult {
 
 /// Asks a node for the unfinished transactions that it coordinates.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Inquiry {
+pub struct Inquiry {
     /// Only those of these producer ids; `None`: all.
     pub(super) producers: Option<BTreeSet<i64>>,
     /// Whether each coordinator has to prove by a write that it has not been deposed.
@@ -86,7 +86,7 @@ impl LeaderCall for Inquiry {}
 
 /// Asks a coordinator to abort a transaction, and not a later one of its id.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Abort {
+pub struct Abort {
     id: String,
     serial: i64,
 }

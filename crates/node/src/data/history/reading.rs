@@ -43,14 +43,14 @@ const ABOUT_TO_BE_RECORDED_MS: i64 = 2000;
 
 /// Asks a node for a part of the topic.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct PartRequest {
+pub struct PartRequest {
     group: GroupId,
     from: i64,
     wait_ms: u64,
 }
 
 /// A part of the topic, with the offsets at which the whole topic begins and ends.
-pub(crate) struct Part {
+pub struct Part {
     start: i64,
     end: i64,
     /// Whether the partition's leader has answered: only then is it certain that the topic has no entries after `end`.

@@ -27,7 +27,7 @@ const PARALLEL_LOOKUPS: usize = 4;
 
 /// Asks a leader for the offsets of its partitions.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct OffsetsCall {
+pub struct OffsetsCall {
     partitions: Vec<(i32, GroupId)>,
     at_ms: Option<i64>,
     isolation: IsolationLevel,

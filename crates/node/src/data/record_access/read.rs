@@ -38,7 +38,7 @@ const INTERRUPTED: &str = "the read was interrupted";
 
 /// Asks a leader for a page.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ReadCall {
+pub struct ReadCall {
     group: GroupId,
     request: ReadRecordsRequest,
 }

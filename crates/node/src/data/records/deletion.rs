@@ -21,7 +21,7 @@ use chronik_raft::GroupId;
 
 /// A deletion that is passed on to the partition's leader.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ForwardedDeletion {
+pub struct ForwardedDeletion {
     group: GroupId,
     /// As in the protocol: -1 is the high watermark.
     offset: i64,

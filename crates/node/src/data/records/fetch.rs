@@ -25,7 +25,7 @@ use chronik_raft::GroupId;
 
 /// An offset look-up that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ForwardedLookup {
+pub struct ForwardedLookup {
     group: GroupId,
     /// As in the protocol: -1 latest, -2 earliest, -3 greatest timestamp, -4 earliest on the disks, -5 latest in the archive, else
     /// milliseconds.

@@ -9,7 +9,7 @@ use chronik_raft::GroupId;
 
 /// A batch that is passed on to the partition's leader.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct ForwardedBatch {
+pub struct ForwardedBatch {
     pub(super) group: GroupId,
     pub(super) acks: i16,
     pub(super) timeout_ms: u64,
@@ -28,7 +28,7 @@ pub(crate) struct ForwardedBatch {
 
 /// The result of a batch that was passed on.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum ForwardedOutcome {
+pub enum ForwardedOutcome {
     Appended {
         base_offset: i64,
         log_start_offset: i64,

@@ -105,7 +105,7 @@ impl Topics {
 
 /// Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
 /// seem to be out of range. In a standby they may read what is there.
-pub(crate) fn is_readable(image: &MetadataImage, partition: &Partition) -> bool {
+pub fn is_readable(image: &MetadataImage, partition: &Partition) -> bool {
     partition.restoring.as_ref().is_none_or(|from| from.follows && image.following().is_some())
 }
 

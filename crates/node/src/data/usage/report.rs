@@ -26,7 +26,7 @@ const STOPPING: &str = "the node is stopping";
 
 /// Requests a node's ledger, or its part about one kind or one object.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct UsageRequest {
+pub struct UsageRequest {
     kind: Option<UsageKind>,
     id: Option<String>,
 }

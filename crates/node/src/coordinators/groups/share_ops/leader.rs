@@ -36,7 +36,7 @@ const MAX_SKIPPED_GAPS: usize = 500;
 
 /// A request about one group in one partition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ShareTask {
+pub struct ShareTask {
     /// Identifies the reply.
     index: usize,
     partition: GroupId,
@@ -85,7 +85,7 @@ pub(super) enum Action {
 
 /// The result of a [`ShareTask`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum ShareReply {
+pub enum ShareReply {
     Status(Box<ShareStatus>),
     Discarded {
         ranges: Vec<Discarded>,
@@ -108,7 +108,7 @@ pub(crate) enum ShareReply {
 
 /// The status of a group in a partition.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct ShareStatus {
+pub struct ShareStatus {
     /// `None` before the group's first fetch.
     pub(super) start_offset: Option<i64>,
     /// Where the first fetch would begin, if that is before the end of the log.

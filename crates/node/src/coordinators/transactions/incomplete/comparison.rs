@@ -94,7 +94,7 @@ impl Suspect {
 
 /// The result of a comparison.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Discrepancies {
+pub struct Discrepancies {
     /// By producer id.
     pub(super) suspects: BTreeMap<i64, Suspect>,
     /// The producers whose commits can be neither confirmed nor refuted, because their markers are deleted.

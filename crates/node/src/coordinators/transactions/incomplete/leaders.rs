@@ -27,7 +27,7 @@ const SEARCH_BYTES: usize = 16 << 20;
 
 /// Requests the last markers of the transactions that began up to a time.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct MarkersRequest(pub(super) Vec<GroupId>, pub(super) i64);
+pub struct MarkersRequest(pub(super) Vec<GroupId>, pub(super) i64);
 
 impl JsonCall for MarkersRequest {
     const METHOD: Method = Method::SurvivingMarkers;
@@ -36,7 +36,7 @@ impl JsonCall for MarkersRequest {
 
 /// The serials, the expired producers and the uncertain ones, as in [`LastMarkers`](super::comparison::LastMarkers).
 #[derive(Serialize, Deserialize)]
-pub(crate) struct PartitionMarkers(
+pub struct PartitionMarkers(
     pub(super) Serials,
     pub(super) BTreeSet<i64>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")] pub(super) BTreeSet<i64>,
@@ -46,7 +46,7 @@ impl LeaderCall for MarkersRequest {}
 
 /// Requests a comparison with partitions of `__transaction_state`.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ComparisonRequest(pub(super) Vec<GroupId>, pub(super) Evidence);
+pub struct ComparisonRequest(pub(super) Vec<GroupId>, pub(super) Evidence);
 
 impl JsonCall for ComparisonRequest {
     const METHOD: Method = Method::CompareMarkers;
@@ -57,7 +57,7 @@ impl LeaderCall for ComparisonRequest {}
 
 /// Requests earlier offsets from partitions of `__consumer_offsets`.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct RewindsRequest(pub(super) Vec<GroupId>, pub(super) Periods);
+pub struct RewindsRequest(pub(super) Vec<GroupId>, pub(super) Periods);
 
 impl JsonCall for RewindsRequest {
     const METHOD: Method = Method::Rewinds;
