@@ -19,7 +19,7 @@ pub(crate) enum Removal {
     All,
     /// The records that the next retention check deletes if these are the topic's settings.
     Expired(BTreeMap<String, String>),
-    /// The records before these offsets, by partition. Older versions do not understand this.
+    /// The records before these offsets, by partition.
     Before(BTreeMap<i32, i64>),
     /// All records before the first one that lacks a usable timestamp and may have arrived after this time, in ms since the
     /// epoch. Nodes understand this from feature level 20 on.
@@ -33,14 +33,10 @@ pub(crate) enum TopicQuery {
     Losses(Uuid, Removal),
     /// Which clients of the node have used the topic lately.
     Clients(Uuid),
-    /// Which clients of the node have used any topic lately, and which are connected. Older versions do not understand this
-    /// request.
+    /// Which clients of the node have used any topic lately, and which are connected.
     AllClients,
-    /// Which records of any topic are deleted after these changes of broker settings. Older versions do not understand
-    /// this request.
-    LossesByDefaults(Option<BrokerId>, BrokerChanges),
-    /// Like `LossesByDefaults`, and which of these partitions the response covers. Older versions do not
-    /// understand this request.
+    /// Which records of any topic are deleted after these changes of broker settings, and which of these
+    /// partitions the response covers.
     LossesByDefaultsIn(Option<BrokerId>, BrokerChanges, Vec<GroupId>),
 }
 
@@ -48,7 +44,6 @@ pub(crate) enum TopicQuery {
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum TopicReply {
     Losses(Vec<Loss>),
-    LossesByTopic(Vec<(String, Vec<Loss>)>),
     LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
     Clients { clients: Vec<TopicClient>, is_incomplete: bool },
     AllClients { recent: Vec<(Uuid, TopicClient)>, connected: Vec<TopicClient>, is_incomplete: bool },
@@ -59,12 +54,7 @@ impl JsonCall for TopicQuery {
     type Reply = TopicReply;
 }
 
-impl LeaderCall for TopicQuery {
-    fn for_older_nodes(&self) -> Option<Self> {
-        let Self::LossesByDefaultsIn(broker, changes, _) = self else { return None };
-        Some(Self::LossesByDefaults(*broker, changes.clone()))
-    }
-}
+impl LeaderCall for TopicQuery {}
 
 /// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,7 +13,7 @@ use chronik_util::retry::Backoff;
 use futures::future::join_all;
 use tokio::time::Instant;
 
-use super::{CALL_TIMEOUT, Call, CallError, Caller, PeerError, Responses};
+use super::{CALL_TIMEOUT, Call, CallError, Caller, Responses};
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
 
@@ -28,11 +28,6 @@ pub trait LeaderCall: Call + Clone + Sync {
     /// then succeed.
     fn is_retriable(&self, _reply: &Self::Reply) -> bool {
         false
-    }
-
-    /// The substitute for a node whose version lacks this request.
-    fn for_older_nodes(&self) -> Option<Self> {
-        None
     }
 }
 
@@ -112,20 +107,6 @@ impl Route for Caller {
     }
 }
 
-async fn attempt<C: LeaderCall>(
-    route: &impl Route,
-    node: BrokerId,
-    call: C,
-    timeout: Duration,
-) -> Result<C::Reply, CallError> {
-    let substitute = call.for_older_nodes();
-    let substitute = match (route.deliver(node, call, timeout).await, substitute) {
-        (Err(CallError::Peer(_, PeerError::UnknownRequest(_))), Some(substitute)) => substitute,
-        (result, _) => return result,
-    };
-    route.deliver(node, substitute, timeout).await
-}
-
 async fn call_leader<C: LeaderCall>(
     route: &impl Route,
     group: GroupId,
@@ -135,7 +116,7 @@ async fn call_leader<C: LeaderCall>(
     let (deadline, mut backoff) = (Instant::now() + timeouts.retry, Backoff::POLL);
     loop {
         let result = match route.leader_of(group) {
-            Some(leader) => attempt(route, leader, call.clone(), timeouts.response).await,
+            Some(leader) => route.deliver(leader, call.clone(), timeouts.response).await,
             None => Err(CallError::NoLeader),
         };
         let is_retriable = match &result {
@@ -173,7 +154,7 @@ async fn call_leaders<K: Ord + Clone, C: LeaderCall, T>(
         for (leader, keys) in by_leader {
             let call = request(keys.clone());
             let is_idempotent = call.is_idempotent();
-            let reply = attempt(route, leader, call, timeouts.response);
+            let reply = route.deliver(leader, call, timeouts.response);
             calls.push(async move { (leader, keys, is_idempotent, reply.await) });
         }
         for (leader, keys, is_idempotent, reply) in join_all(calls).await {

@@ -12,7 +12,6 @@ use crate::calls::{JsonCall, Method};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 enum Request {
     Read(Vec<GroupId>),
-    NewerRead(Vec<GroupId>),
     Write(Vec<GroupId>),
 }
 
@@ -29,14 +28,8 @@ impl LeaderCall for Request {
     fn is_retriable(&self, led: &Vec<GroupId>) -> bool {
         led.is_empty()
     }
-
-    fn for_older_nodes(&self) -> Option<Self> {
-        let Self::NewerRead(groups) = self else { return None };
-        Some(Self::Read(groups.clone()))
-    }
 }
 
-/// Nodes of a version without [`Request::NewerRead`].
 #[derive(Default)]
 struct Nodes {
     /// By group: the leader that the caller knows, and the true one.
@@ -87,10 +80,7 @@ impl Route for Cluster {
     ) -> impl Future<Output = Result<C::Reply, CallError>> + Send {
         let mut nodes = self.0.lock();
         let (Request::Read(mut groups) | Request::Write(mut groups)) =
-            Request::decode(call.encode().unwrap()).unwrap()
-        else {
-            return ready(Err(CallError::Peer(node, "a malformed call: unknown variant `NewerRead`".into())));
-        };
+            Request::decode(call.encode().unwrap()).unwrap();
         nodes.calls.push((node, groups.clone()));
         groups.retain(|group| nodes.leaders[group].1 == node);
         let reply = C::decode_reply(Request::encode_reply(groups).unwrap()).unwrap();
@@ -148,10 +138,4 @@ async fn a_deposed_leader_s_response_is_returned_only_when_no_attempt_is_left() 
     cluster.elect_soon(1, 2);
     assert_eq!(call_leader(&cluster, 1, Request::Read(vec![1]), Timeouts::ONCE).await, Ok(vec![]));
     assert_eq!(call_leader(&cluster, 1, Request::Read(vec![1]), Timeouts::DEFAULT).await, Ok(vec![1]));
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_older_node_gets_the_substitute_of_a_request() {
-    let cluster = Cluster::new(&[(1, 1)]);
-    assert_eq!(cluster.call_all(&[1], Request::NewerRead).await.complete(), Ok([(1, 1)].into()));
 }

@@ -26,46 +26,39 @@ pub(super) const UNTIL_READY: Timeouts = Timeouts { response: CALL_TIMEOUT, retr
 /// What one node asks of another about consumer groups.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum GroupQuery {
-    /// All groups that the node coordinates.
-    List,
-    /// Like `List`, and which of these partitions of `__consumer_offsets` the list covers. Older versions do
-    /// not understand this request.
+    /// All groups that the node coordinates, and which of these partitions of `__consumer_offsets` the list covers.
     ListIn(Vec<GroupId>),
     /// One group that the node coordinates.
     Describe(String),
     /// Set offsets of a group: topic, partition, offset.
     SetOffsets(String, Vec<(String, i32, i64)>),
-    /// Like `SetOffsets`, with a metadata string for each offset. Nodes below feature level 11 do not
-    /// understand this request.
+    /// Like `SetOffsets`, with a metadata string for each offset.
     RestoreOffsets(String, Vec<(String, i32, i64, String)>),
-    /// Read or change the offsets of a group. Nodes below feature level 12 do not understand this request.
+    /// Read or change the offsets of a group.
     Offsets(String, OffsetsCall),
-    /// Change a group that uses the consumer protocol, which only nodes of feature level 12 can have.
+    /// Change a group that uses the consumer protocol.
     Steer(String, SteeringCall),
-    /// Store the offsets that a link has read, and whether it has read them for a promotion. Nodes below feature level 13
-    /// do not understand this request.
+    /// Store the offsets that a link has read, and whether it has read them for a promotion.
     CopyOffsets(String, Vec<(String, i32, i64, String)>, bool),
-    /// List these partitions as those of a share group. Nodes below feature level 15 do not understand this request.
+    /// List these partitions as those of a share group.
     RegisterShares(String, Vec<(uuid::Uuid, i32)>),
     /// Delete a group.
     Delete(String),
     /// The log start offset and the high watermark of these partitions, as far as the node leads them.
     Bounds(Vec<GroupId>),
-    /// Like `Bounds`, as far as the node can confirm that it leads. Older versions do not understand this request.
+    /// Like `Bounds`, as far as the node can confirm that it leads.
     ConfirmedBounds(Vec<GroupId>),
-    /// What there is to read from these offsets on, in these partitions, as far as the node leads them. Older
-    /// versions do not understand this request.
+    /// What there is to read from these offsets on, in these partitions, as far as the node leads them.
     Unread(Vec<(GroupId, i64)>),
     /// The groups that these positions select, and which of these partitions of `__consumer_offsets` the response covers.
-    /// Older versions do not understand this request.
     Readers(Vec<GroupId>, Vec<Position>),
-    /// Read or change share groups in the partitions that the node leads. Only nodes of feature level 15 have any.
+    /// Read or change share groups in the partitions that the node leads.
     Share(Vec<ShareTask>),
     /// Like `SetOffsets`, for the start offsets of a share group.
     SetStartOffsets(String, Vec<(String, i32, i64)>),
-    /// The node's connections of consumers. Older versions do not understand this request.
+    /// The node's connections of consumers.
     Consumers(ConsumerSelection),
-    /// The assessments of one group that the node coordinates, or of all. Older versions do not understand this request.
+    /// The assessments of one group that the node coordinates, or of all.
     Assessments(Option<String>),
 }
 
@@ -96,8 +89,7 @@ impl JsonCall for GroupQuery {
 impl LeaderCall for GroupQuery {
     fn is_idempotent(&self) -> bool {
         match self {
-            Self::List
-            | Self::ListIn(_)
+            Self::ListIn(_)
             | Self::Describe(_)
             | Self::Offsets(_, OffsetsCall::Fetch)
             | Self::Bounds(_)
@@ -117,14 +109,6 @@ impl LeaderCall for GroupQuery {
         match reply {
             GroupReply::Refused(code) => self.is_idempotent() && from_code(*code).is_retriable(),
             reply => matches!(reply, GroupReply::Steered(Err(SteeringError::OpenTransaction(..)))),
-        }
-    }
-
-    fn for_older_nodes(&self) -> Option<Self> {
-        match self {
-            Self::ListIn(_) => Some(Self::List),
-            Self::ConfirmedBounds(groups) => Some(Self::Bounds(groups.clone())),
-            _ => None,
         }
     }
 }
@@ -194,7 +178,6 @@ impl ConsumerGroups {
     pub async fn handle_group_query(self: Arc<Self>, call: GroupQuery) -> Result<GroupReply, String> {
         let coordinator = &self.coordinator;
         let response = match call {
-            GroupQuery::List => coordinator.report().await.map(GroupReply::Groups),
             GroupQuery::ListIn(partitions) => {
                 let (reports, led) = self.context.while_leading(partitions, coordinator.report()).await;
                 reports.map(|reports| GroupReply::GroupsIn(reports, led))

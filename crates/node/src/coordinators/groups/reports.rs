@@ -80,12 +80,8 @@ impl ConsumerGroups {
         let topic = find();
         let partitions =
             topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
-        let by_partition = |node, requested: Vec<GroupId>, reply| {
-            let (reports, led) = match reply {
-                GroupReply::GroupsIn(reports, led) => (reports, led),
-                GroupReply::Groups(reports) => (reports, requested),
-                _ => return Vec::new(),
-            };
+        let by_partition = |node, _: Vec<GroupId>, reply| {
+            let GroupReply::GroupsIn(reports, led) = reply else { return Vec::new() };
             let mut lists: BTreeMap<_, _> =
                 led.into_iter().map(|partition| (partition, Vec::new())).collect();
             for report in reports {

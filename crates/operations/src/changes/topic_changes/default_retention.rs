@@ -38,10 +38,10 @@ impl TopicChanges {
         let partitions = image.topics().filter(|topic| may_lose(topic)).flat_map(|topic| &topic.partitions);
         let groups = partitions.map(|partition| (partition.group, partition.group)).collect();
         let request = |led| TopicQuery::LossesByDefaultsIn(broker, changes.clone(), led);
-        let calls =
-            self.context.caller.call_leaders(&groups, Timeouts::DEFAULT, request, |_, requested, reply| {
-                self.losses_by_group(requested, reply)
-            });
+        let calls = self
+            .context
+            .caller
+            .call_leaders(&groups, Timeouts::DEFAULT, request, |_, _, reply| self.losses_by_group(reply));
         let (responses, (reports, silent)) = tokio::join!(calls, self.consumer_groups.group_reports());
         let (losses, unknown) = responses.split();
         let mut missing_nodes = self.context.missing_nodes(&unknown);
@@ -72,16 +72,8 @@ impl TopicChanges {
     }
 
     /// For each partition that a reply covers, its topic and loss if it has one.
-    fn losses_by_group(
-        &self,
-        requested: Vec<GroupId>,
-        reply: TopicReply,
-    ) -> Vec<(GroupId, Option<(String, Loss)>)> {
-        let (topics, led) = match reply {
-            TopicReply::LossesIn(topics, led) => (topics, led),
-            TopicReply::LossesByTopic(topics) => (topics, requested),
-            _ => return Vec::new(),
-        };
+    fn losses_by_group(&self, reply: TopicReply) -> Vec<(GroupId, Option<(String, Loss)>)> {
+        let TopicReply::LossesIn(topics, led) = reply else { return Vec::new() };
         let mut by_group = BTreeMap::new();
         for (topic, losses) in topics {
             for loss in losses {

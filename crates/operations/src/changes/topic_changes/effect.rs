@@ -124,9 +124,6 @@ impl TopicChanges {
     /// Responds as the leader of partitions, or as the node of clients.
     pub async fn handle_topic_query(self: Arc<Self>, call: TopicQuery) -> Result<TopicReply, String> {
         Ok(match call {
-            TopicQuery::LossesByDefaults(broker, changes) => {
-                TopicReply::LossesByTopic(self.losses_by_defaults(broker, changes).await?)
-            }
             TopicQuery::LossesByDefaultsIn(broker, changes, groups) => {
                 let (losses, led) =
                     self.context.while_leading(groups, self.losses_by_defaults(broker, changes)).await;
