@@ -29,7 +29,7 @@ use tokio::time::Instant;
 use super::AdminBackend;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
-use super::bound::{AclView, ViewId};
+use super::bound::ViewId;
 use super::caller::Principal;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");

@@ -11,7 +11,7 @@ use chronik_kafka::LogRateLimiter;
 use tokio::time::Instant;
 
 use super::AdminBackend;
-use super::metrics::MetricsSnapshot;
+use chronik_node::base::metrics::MetricsSnapshot;
 
 /// Extracts the counters in a handler.
 pub(super) type Counts = axum::Extension<std::sync::Arc<RejectedRequests>>;

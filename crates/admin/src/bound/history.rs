@@ -17,7 +17,7 @@ use chronik_history::{Change, Entry, ExactChange, Subject};
 use chronik_status::views::NODE_FINDINGS;
 
 use super::{AclView, denial, groups};
-use crate::api_error::ApiError;
+use chronik_node::base::errors::ServiceError;
 
 /// Returns the part of an entry that a caller with this view may see. An unbound caller has no view.
 pub(crate) fn visible<'a>(view: Option<&AclView>, entry: &'a Entry) -> Option<Cow<'a, Entry>> {
@@ -195,7 +195,7 @@ fn is_visible_offset(view: &AclView, value: &ChangedValue) -> bool {
 }
 
 /// Rejects the timeline of a hidden topic, partition or group, which would otherwise appear to have no events.
-pub(crate) fn require_object(object: &str) -> Result<(), ApiError> {
+pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
     let Some(view) = AclView::current() else { return Ok(()) };
     let is_visible = |name| view.sees_topic(name) || view.sees_partition(name) || view.sees_group(name);
     match object.split_once(' ') {
@@ -212,7 +212,7 @@ pub(crate) fn require_object(object: &str) -> Result<(), ApiError> {
 }
 
 /// An undo needs the operations of the change that it makes.
-pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), ApiError> {
+pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), ServiceError> {
     let Some(view) = AclView::current() else { return Ok(()) };
     match change {
         ExactChange::Metadata(revision) | ExactChange::Destructive { revision, .. } => {
@@ -220,19 +220,19 @@ pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), Api
                 (Subject::Topic { .. }, Some(topic)) => view.require(AlterConfigs, Topic, topic),
                 (Subject::Quota { .. }, _) => view.require_on_cluster(AlterConfigs),
                 (Subject::Acl { .. }, _) => view.require_on_cluster(Alter),
-                _ => Err(denial::unbound_only(&view).into()),
+                _ => Err(denial::unbound_only(&view)),
             }
         }
         ExactChange::Offsets(revision) => {
             view.require(Read, Group, &revision.group)?;
             if revision.topics.iter().any(|it| !view.sees_topic(&it.topic)) {
-                return Err(denial::hidden_topic(&view).into());
+                return Err(denial::hidden_topic(&view));
             }
             revision.topics.iter().try_for_each(|it| view.require(Read, Topic, &it.topic))?;
             let deletes_offsets = revision.offsets().any(|(_, _, before, _)| before.is_none());
             if deletes_offsets { view.require(Delete, Group, &revision.group) } else { Ok(()) }
         }
-        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view).into()),
+        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view)),
     }
 }
 

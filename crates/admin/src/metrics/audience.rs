@@ -3,7 +3,7 @@
 //! Must never: show a limited reader the value of a label that is not listed here.
 
 use super::definitions::{self as table, Family, Kind};
-use crate::AclView;
+use chronik_node::base::acl_view::AclView;
 
 /// Labels whose values name nothing that belongs to a team. The names of tasks contain those of links.
 const PUBLIC_LABELS: [&str; 18] = [

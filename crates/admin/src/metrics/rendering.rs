@@ -47,292 +47,281 @@ struct Visible(MetricsSnapshot, Audience);
 
 impl Collector for Visible {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        self.0.all(Sheet(encoder, self.1.clone()))
+        all(&self.0, Sheet(encoder, self.1.clone()))
     }
 }
 
-impl MetricsSnapshot {
-    fn all(&self, mut sheet: Sheet<'_>) -> fmt::Result {
-        self.raft(&mut sheet)?;
-        self.cluster(&mut sheet)?;
-        self.archive(&mut sheet)?;
-        self.links(&mut sheet)?;
-        self.wal(&mut sheet)?;
-        self.machine(&mut sheet)?;
-        self.rpc(&mut sheet)?;
-        self.racks(&mut sheet)?;
-        self.clients(&mut sheet)?;
-        self.client_vitals(&mut sheet)?;
-        self.pushed_by_clients(&mut sheet)?;
-        self.groups(&mut sheet)?;
-        self.partitions(&mut sheet)
-    }
+fn all(metrics: &MetricsSnapshot, mut sheet: Sheet<'_>) -> fmt::Result {
+    raft(metrics, &mut sheet)?;
+    cluster(metrics, &mut sheet)?;
+    archive(metrics, &mut sheet)?;
+    links(metrics, &mut sheet)?;
+    wal(metrics, &mut sheet)?;
+    machine(metrics, &mut sheet)?;
+    rpc(metrics, &mut sheet)?;
+    racks(metrics, &mut sheet)?;
+    clients(metrics, &mut sheet)?;
+    client_vitals(metrics, &mut sheet)?;
+    pushed_by_clients(metrics, &mut sheet)?;
+    groups(metrics, &mut sheet)?;
+    partitions(metrics, &mut sheet)
+}
 
-    fn raft(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        sheet.one(&table::CLUSTER_NODES, self.cluster_nodes)?;
-        sheet.one(&table::LEADER_COUNT, self.leader_count)?;
-        sheet.one(&table::FOLLOWER_COUNT, self.follower_count)?;
-        sheet.one(&table::COMMITS, self.commits)?;
-        sheet.one(&table::ELECTIONS, self.elections)?;
-        sheet.histograms(&table::COMMIT_LATENCY, self.commit_latency.iter().map(|l| ([], l.into())))?;
-        sheet.one(&table::SNAPSHOT_SIZE, self.snapshot_size_bytes)
-    }
+fn raft(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    sheet.one(&table::CLUSTER_NODES, metrics.cluster_nodes)?;
+    sheet.one(&table::LEADER_COUNT, metrics.leader_count)?;
+    sheet.one(&table::FOLLOWER_COUNT, metrics.follower_count)?;
+    sheet.one(&table::COMMITS, metrics.commits)?;
+    sheet.one(&table::ELECTIONS, metrics.elections)?;
+    sheet.histograms(&table::COMMIT_LATENCY, metrics.commit_latency.iter().map(|l| ([], l.into())))?;
+    sheet.one(&table::SNAPSHOT_SIZE, metrics.snapshot_size_bytes)
+}
 
-    fn cluster(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let counts = self.partition_counts;
-        sheet.one(&table::LEADERLESS, counts.map(|c| c.leaderless))?;
-        sheet.one(&table::UNDER_REPLICATED, counts.map(|c| c.under_replicated))?;
-        sheet.one(&table::UNDER_MIN_ISR, counts.map(|c| c.under_min_isr))?;
-        sheet.one(&table::REPLICA_MOVES, self.replica_moves)?;
-        sheet.one(&table::DAMAGED, self.damaged)?;
-        sheet.one(&table::DIFFERING, self.differing)?;
-        sheet.one(&table::SCRUB_READ, self.scrub_read_bytes)?;
-        sheet.one(&table::TOLERATED_NODES, self.tolerated_nodes)?;
-        sheet.one(&table::TOLERATED_RACKS, self.tolerated_racks)?;
-        sheet.one(&table::HELD_BACK, self.held_back)?;
-        sheet.one(&table::UNCOMPACTED, self.uncompacted_bytes)
-    }
+fn cluster(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let counts = metrics.partition_counts;
+    sheet.one(&table::LEADERLESS, counts.map(|c| c.leaderless))?;
+    sheet.one(&table::UNDER_REPLICATED, counts.map(|c| c.under_replicated))?;
+    sheet.one(&table::UNDER_MIN_ISR, counts.map(|c| c.under_min_isr))?;
+    sheet.one(&table::REPLICA_MOVES, metrics.replica_moves)?;
+    sheet.one(&table::DAMAGED, metrics.damaged)?;
+    sheet.one(&table::DIFFERING, metrics.differing)?;
+    sheet.one(&table::SCRUB_READ, metrics.scrub_read_bytes)?;
+    sheet.one(&table::TOLERATED_NODES, metrics.tolerated_nodes)?;
+    sheet.one(&table::TOLERATED_RACKS, metrics.tolerated_racks)?;
+    sheet.one(&table::HELD_BACK, metrics.held_back)?;
+    sheet.one(&table::UNCOMPACTED, metrics.uncompacted_bytes)
+}
 
-    fn archive(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let Some(archive) = &self.archive else { return Ok(()) };
-        sheet.one(&table::ARCHIVE_LAG, Some(archive.lag_seconds))?;
-        sheet.one(&table::ARCHIVE_FAILING, Some(u64::from(archive.is_failing)))?;
-        sheet.one(&table::ARCHIVE_LOST, Some(archive.lost_records))?;
-        sheet.each(
-            &table::STORE_REQUESTS,
-            archive.requests.map(|(operation, count)| ([operation.to_owned()], count)),
-        )?;
-        sheet.one(&table::STORE_FAILURES, Some(archive.failed_requests))?;
-        sheet.one(&table::STORE_UPLOADED, Some(archive.uploaded_bytes))?;
-        sheet.one(&table::STANDBY_LAG, archive.standby_lag_seconds)?;
-        sheet.one(&table::STANDBY_FAILING, archive.is_standby_failing.map(u64::from))
-    }
+fn archive(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let Some(archive) = &metrics.archive else { return Ok(()) };
+    sheet.one(&table::ARCHIVE_LAG, Some(archive.lag_seconds))?;
+    sheet.one(&table::ARCHIVE_FAILING, Some(u64::from(archive.is_failing)))?;
+    sheet.one(&table::ARCHIVE_LOST, Some(archive.lost_records))?;
+    sheet.each(
+        &table::STORE_REQUESTS,
+        archive.requests.map(|(operation, count)| ([operation.to_owned()], count)),
+    )?;
+    sheet.one(&table::STORE_FAILURES, Some(archive.failed_requests))?;
+    sheet.one(&table::STORE_UPLOADED, Some(archive.uploaded_bytes))?;
+    sheet.one(&table::STANDBY_LAG, archive.standby_lag_seconds)?;
+    sheet.one(&table::STANDBY_FAILING, archive.is_standby_failing.map(u64::from))
+}
 
-    fn links(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let mut write = |family, value: fn(&LinkMetrics) -> Option<u64>| {
-            sheet.each(family, self.links.iter().filter_map(|link| Some(([link.link.clone()], value(link)?))))
-        };
-        write(&table::LINK_LAG, |link| link.lag_records)?;
-        write(&table::LINK_LAG_SECONDS, |link| link.lag_seconds)?;
-        write(&table::LINK_FAILING, |link| Some(link.failing_partitions))?;
-        write(&table::LINK_WRITTEN, |link| Some(link.written_partitions))?;
-        write(&table::LINK_FETCHED, |link| Some(link.fetched_bytes))
-    }
+fn links(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let mut write = |family, value: fn(&LinkMetrics) -> Option<u64>| {
+        sheet.each(family, metrics.links.iter().filter_map(|link| Some(([link.link.clone()], value(link)?))))
+    };
+    write(&table::LINK_LAG, |link| link.lag_records)?;
+    write(&table::LINK_LAG_SECONDS, |link| link.lag_seconds)?;
+    write(&table::LINK_FAILING, |link| Some(link.failing_partitions))?;
+    write(&table::LINK_WRITTEN, |link| Some(link.written_partitions))?;
+    write(&table::LINK_FETCHED, |link| Some(link.fetched_bytes))
+}
 
-    fn wal(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let wal = self.wal;
-        sheet.one(&table::WAL_FLUSHES, wal.map(|wal| wal.flushes))?;
-        sheet.one(&table::WAL_FRAMES, wal.map(|wal| wal.frames))?;
-        sheet.one(&table::WAL_WRITTEN, wal.map(|wal| wal.bytes))?;
-        sheet.one(&table::WAL_DISK, self.wal_disk_bytes)?;
-        sheet.one(&table::WAL_UNSORTED, self.wal_unsorted_bytes)?;
-        sheet.one(&table::WAL_RELOCATED, self.wal_relocated_bytes)?;
-        sheet.one(&table::WAL_CACHE, self.wal_cache_bytes)?;
-        sheet.histograms(&table::WAL_FSYNC, self.wal_fsync.iter().map(|f| ([], f.into())))
-    }
+fn wal(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let wal = metrics.wal;
+    sheet.one(&table::WAL_FLUSHES, wal.map(|wal| wal.flushes))?;
+    sheet.one(&table::WAL_FRAMES, wal.map(|wal| wal.frames))?;
+    sheet.one(&table::WAL_WRITTEN, wal.map(|wal| wal.bytes))?;
+    sheet.one(&table::WAL_DISK, metrics.wal_disk_bytes)?;
+    sheet.one(&table::WAL_UNSORTED, metrics.wal_unsorted_bytes)?;
+    sheet.one(&table::WAL_RELOCATED, metrics.wal_relocated_bytes)?;
+    sheet.one(&table::WAL_CACHE, metrics.wal_cache_bytes)?;
+    sheet.histograms(&table::WAL_FSYNC, metrics.wal_fsync.iter().map(|f| ([], f.into())))
+}
 
-    fn machine(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let process = self.process;
-        sheet.one(&table::DISK_FREE, self.disk_free_bytes)?;
-        let activities = || self.disk_activities.iter().map(|it| ([it.name.to_owned()], it));
-        sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.bytes)))?;
-        sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.requests)))?;
-        sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
-        sheet.one(&table::RECORDS_REFUSED, self.records_refused.map(u64::from))?;
-        sheet.one(&table::DISK_TOTAL, self.disk_total_bytes)?;
-        let volumes = || self.volumes.iter().map(|it| ([it.name.to_owned()], it));
-        sheet.each(&table::VOLUME_FREE, volumes().filter_map(|(name, it)| Some((name, it.free_bytes?))))?;
-        sheet.each(&table::VOLUME_TOTAL, volumes().filter_map(|(name, it)| Some((name, it.total_bytes?))))?;
-        sheet.each(&table::VOLUME_LEVEL, volumes().map(|(name, it)| (name, it.space_level)))?;
-        sheet
-            .each(&table::VOLUME_STATE, volumes().map(|([name], it)| ([name, it.state.to_owned()], 1_u64)))?;
-        let expires = self.certificate_expires.and_then(|at| u64::try_from(at).ok());
-        sheet.one(&table::CERTIFICATE_EXPIRES, expires)?;
-        let refused = self.admin_refused.iter().map(|(status, count)| ([status.to_string()], *count));
-        sheet.each(&table::ADMIN_REFUSED, refused)?;
-        sheet.one(&table::CPU, process.map(|p| p.cpu.as_secs_f64()))?;
-        sheet.one(&table::RESIDENT, process.map(|p| p.resident_bytes))?;
-        sheet.one(&table::OPEN_FDS, process.and_then(|p| p.open_fds))?;
-        sheet.one(&table::CORES, process.and_then(|p| p.cores).map(u64::from))?;
-        sheet.one(&table::MEMORY_TOTAL, process.and_then(|p| p.memory_total_bytes))
-    }
+fn machine(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let process = metrics.process;
+    sheet.one(&table::DISK_FREE, metrics.disk_free_bytes)?;
+    let activities = || metrics.disk_activities.iter().map(|it| ([it.name.to_owned()], it));
+    sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.bytes)))?;
+    sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.requests)))?;
+    sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
+    sheet.one(&table::RECORDS_REFUSED, metrics.records_refused.map(u64::from))?;
+    sheet.one(&table::DISK_TOTAL, metrics.disk_total_bytes)?;
+    let volumes = || metrics.volumes.iter().map(|it| ([it.name.to_owned()], it));
+    sheet.each(&table::VOLUME_FREE, volumes().filter_map(|(name, it)| Some((name, it.free_bytes?))))?;
+    sheet.each(&table::VOLUME_TOTAL, volumes().filter_map(|(name, it)| Some((name, it.total_bytes?))))?;
+    sheet.each(&table::VOLUME_LEVEL, volumes().map(|(name, it)| (name, it.space_level)))?;
+    sheet.each(&table::VOLUME_STATE, volumes().map(|([name], it)| ([name, it.state.to_owned()], 1_u64)))?;
+    let expires = metrics.certificate_expires.and_then(|at| u64::try_from(at).ok());
+    sheet.one(&table::CERTIFICATE_EXPIRES, expires)?;
+    let refused = metrics.admin_refused.iter().map(|(status, count)| ([status.to_string()], *count));
+    sheet.each(&table::ADMIN_REFUSED, refused)?;
+    sheet.one(&table::CPU, process.map(|p| p.cpu.as_secs_f64()))?;
+    sheet.one(&table::RESIDENT, process.map(|p| p.resident_bytes))?;
+    sheet.one(&table::OPEN_FDS, process.and_then(|p| p.open_fds))?;
+    sheet.one(&table::CORES, process.and_then(|p| p.cores).map(u64::from))?;
+    sheet.one(&table::MEMORY_TOTAL, process.and_then(|p| p.memory_total_bytes))
+}
 
-    fn racks(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        sheet.each(&table::RACK_TRAFFIC, self.rack_traffic.pairs.iter().cloned())?;
-        sheet.each(&table::CROSS_RACK_TOPIC, self.rack_traffic.topics.iter().cloned())?;
-        sheet.each(&table::CROSS_RACK_CLIENT, self.rack_traffic.clients.iter().cloned())
-    }
+fn racks(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    sheet.each(&table::RACK_TRAFFIC, metrics.rack_traffic.pairs.iter().cloned())?;
+    sheet.each(&table::CROSS_RACK_TOPIC, metrics.rack_traffic.topics.iter().cloned())?;
+    sheet.each(&table::CROSS_RACK_CLIENT, metrics.rack_traffic.clients.iter().cloned())
+}
 
-    fn rpc(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let latencies =
-            self.rpc.iter().filter_map(|rpc| Some(([rpc.peer.to_string()], rpc.latency.as_ref()?.into())));
-        sheet.histograms(&table::RPC_LATENCY, latencies)?;
-        sheet.each(
-            &table::RPC_ERRORS,
-            self.rpc.iter().filter_map(|rpc| Some(([rpc.peer.to_string()], rpc.errors?))),
-        )?;
-        sheet.each(
-            &table::CORRUPT_MESSAGES,
-            self.rpc.iter().map(|rpc| ([rpc.peer.to_string()], rpc.corrupt_messages)),
-        )
-    }
+fn rpc(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let latencies =
+        metrics.rpc.iter().filter_map(|rpc| Some(([rpc.peer.to_string()], rpc.latency.as_ref()?.into())));
+    sheet.histograms(&table::RPC_LATENCY, latencies)?;
+    sheet.each(
+        &table::RPC_ERRORS,
+        metrics.rpc.iter().filter_map(|rpc| Some(([rpc.peer.to_string()], rpc.errors?))),
+    )?;
+    sheet.each(
+        &table::CORRUPT_MESSAGES,
+        metrics.rpc.iter().map(|rpc| ([rpc.peer.to_string()], rpc.corrupt_messages)),
+    )
+}
 
-    fn clients(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let kafka = self.kafka.as_ref();
-        sheet.one(&table::CONNECTIONS, kafka.map(|k| k.connections))?;
-        sheet.one(&table::RECEIVED, kafka.map(|k| k.received_bytes))?;
-        sheet.one(&table::SENT, kafka.map(|k| k.sent_bytes))?;
-        sheet.one(&table::APPENDED, self.appended_bytes)?;
-        sheet.one(&table::CONSUMED, kafka.map(|k| k.records_bytes))?;
-        sheet.one(&table::IMPAIRED, self.is_impaired.map(u64::from))?;
-        let findings =
-            self.findings.iter().map(|(code, severity)| ([code.clone(), (*severity).to_owned()], 1_u64));
-        sheet.each(&table::FINDING, findings)?;
-        sheet.each(&table::LIMIT_USED, self.limits.iter().map(|it| ([it.limit.name.to_owned()], it.used)))?;
-        sheet.each(&table::LIMIT_MAX, self.limits.iter().map(|it| ([it.limit.name.to_owned()], it.max)))?;
-        let ages = self.tasks.iter().filter_map(|it| Some(([it.name.clone()], it.success_age?.as_secs())));
-        sheet.each(&table::TASK_SUCCESS_AGE, ages)?;
-        sheet.each(&table::TASK_FAILURES, self.tasks.iter().map(|it| ([it.name.clone()], it.failures)))?;
-        sheet.one(&table::PANICS, self.panics)?;
-        sheet.one(&table::OVERDUE, self.overdue_batches)?;
-        sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
-        let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {
-            let request = &counted.request;
-            ([request.api(), request.version.to_string(), request.client_id.clone()], counted.count)
-        });
-        sheet.each(&table::UNSUPPORTED, unsupported)?;
-        let requests = kafka.into_iter().flat_map(|k| &k.requests);
-        sheet.histograms(&table::REQUEST_LATENCY, requests.map(|(api, taken)| ([api.clone()], taken.into())))
-    }
+fn clients(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let kafka = metrics.kafka.as_ref();
+    sheet.one(&table::CONNECTIONS, kafka.map(|k| k.connections))?;
+    sheet.one(&table::RECEIVED, kafka.map(|k| k.received_bytes))?;
+    sheet.one(&table::SENT, kafka.map(|k| k.sent_bytes))?;
+    sheet.one(&table::APPENDED, metrics.appended_bytes)?;
+    sheet.one(&table::CONSUMED, kafka.map(|k| k.records_bytes))?;
+    sheet.one(&table::IMPAIRED, metrics.is_impaired.map(u64::from))?;
+    let findings =
+        metrics.findings.iter().map(|(code, severity)| ([code.clone(), (*severity).to_owned()], 1_u64));
+    sheet.each(&table::FINDING, findings)?;
+    sheet.each(&table::LIMIT_USED, metrics.limits.iter().map(|it| ([it.limit.name.to_owned()], it.used)))?;
+    sheet.each(&table::LIMIT_MAX, metrics.limits.iter().map(|it| ([it.limit.name.to_owned()], it.max)))?;
+    let ages = metrics.tasks.iter().filter_map(|it| Some(([it.name.clone()], it.success_age?.as_secs())));
+    sheet.each(&table::TASK_SUCCESS_AGE, ages)?;
+    sheet.each(&table::TASK_FAILURES, metrics.tasks.iter().map(|it| ([it.name.clone()], it.failures)))?;
+    sheet.one(&table::PANICS, metrics.panics)?;
+    sheet.one(&table::OVERDUE, metrics.overdue_batches)?;
+    sheet.one(&table::THROTTLED, kafka.map(|k| k.throttled_ms))?;
+    let unsupported = kafka.into_iter().flat_map(|k| &k.unsupported).map(|counted| {
+        let request = &counted.request;
+        ([request.api(), request.version.to_string(), request.client_id.clone()], counted.count)
+    });
+    sheet.each(&table::UNSUPPORTED, unsupported)?;
+    let requests = kafka.into_iter().flat_map(|k| &k.requests);
+    sheet.histograms(&table::REQUEST_LATENCY, requests.map(|(api, taken)| ([api.clone()], taken.into())))
+}
 
-    fn client_vitals(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let clients = || self.client_totals.0.iter();
-        let mut write = |family, value: fn(&ClientTotals) -> u64| {
-            sheet.each(family, clients().map(|(id, totals)| ([id.clone()], value(totals))))
-        };
-        write(&table::CLIENT_REQUESTS, |it| it.counters.requests)?;
-        write(&table::CLIENT_CONNECTIONS, |it| it.counters.connections)?;
-        write(&table::CLIENT_PRODUCES, |it| it.counters.produces)?;
-        write(&table::CLIENT_BATCHES, |it| it.counters.batches)?;
-        write(&table::CLIENT_RECORDS, |it| it.counters.records)?;
-        write(&table::CLIENT_PRODUCED, |it| it.counters.produced_bytes)?;
-        write(&table::CLIENT_FETCHED, |it| it.counters.fetched_bytes)?;
-        write(&table::CLIENT_THROTTLED, |it| it.throttled_us / 1000)?;
-        write(&table::CLIENT_FAILED_LOGINS, |it| it.counters.failed_logins)?;
-        write(&table::CLIENT_DENIED, |it| it.counters.denials)?;
-        let errors = clients().flat_map(|(id, it)| {
-            it.errors.iter().map(|(error, count)| ([id.clone(), error.clone()], *count))
-        });
-        sheet.each(&table::CLIENT_ERRORS, errors)?;
-        let waits = clients().filter(|(_, it)| it.counters.produces > 0).flat_map(
-            |(id, ClientTotals { counters, .. })| {
-                [
-                    ("queue", counters.queue_us),
-                    ("flush", counters.flush_us),
-                    ("follower", counters.follower_us),
-                ]
+fn client_vitals(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let clients = || metrics.client_totals.0.iter();
+    let mut write = |family, value: fn(&ClientTotals) -> u64| {
+        sheet.each(family, clients().map(|(id, totals)| ([id.clone()], value(totals))))
+    };
+    write(&table::CLIENT_REQUESTS, |it| it.counters.requests)?;
+    write(&table::CLIENT_CONNECTIONS, |it| it.counters.connections)?;
+    write(&table::CLIENT_PRODUCES, |it| it.counters.produces)?;
+    write(&table::CLIENT_BATCHES, |it| it.counters.batches)?;
+    write(&table::CLIENT_RECORDS, |it| it.counters.records)?;
+    write(&table::CLIENT_PRODUCED, |it| it.counters.produced_bytes)?;
+    write(&table::CLIENT_FETCHED, |it| it.counters.fetched_bytes)?;
+    write(&table::CLIENT_THROTTLED, |it| it.throttled_us / 1000)?;
+    write(&table::CLIENT_FAILED_LOGINS, |it| it.counters.failed_logins)?;
+    write(&table::CLIENT_DENIED, |it| it.counters.denials)?;
+    let errors = clients()
+        .flat_map(|(id, it)| it.errors.iter().map(|(error, count)| ([id.clone(), error.clone()], *count)));
+    sheet.each(&table::CLIENT_ERRORS, errors)?;
+    let waits = clients().filter(|(_, it)| it.counters.produces > 0).flat_map(
+        |(id, ClientTotals { counters, .. })| {
+            [("queue", counters.queue_us), ("flush", counters.flush_us), ("follower", counters.follower_us)]
                 .map(|(stage, us)| ([id.clone(), stage.to_owned()], us / 1000))
-            },
-        );
-        sheet.each(&table::CLIENT_PRODUCE_WAIT, waits)
-    }
+        },
+    );
+    sheet.each(&table::CLIENT_PRODUCE_WAIT, waits)
+}
 
-    fn pushed_by_clients(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        let Some(pushed) = &self.client_figures else { return Ok(()) };
-        sheet.one(&table::CLIENTS_OMITTED, Some(pushed.omitted))?;
-        for (family, figure) in [
-            (&table::CLIENT_PRODUCE_LATENCY, Figure::ProduceLatency),
-            (&table::CLIENT_QUEUE_TIME, Figure::QueueTime),
-            (&table::CLIENT_RECORD_ERROR_RATE, Figure::RecordErrorRate),
-            (&table::CLIENT_RECORD_RETRY_RATE, Figure::RecordRetryRate),
-            (&table::CLIENT_FETCH_LATENCY, Figure::FetchLatency),
-            (&table::CLIENT_COMMIT_LATENCY, Figure::CommitLatency),
-            (&table::CLIENT_REBALANCE_LATENCY, Figure::RebalanceLatency),
-            (&table::CLIENT_POLL_IDLE_RATIO, Figure::PollIdleRatio),
-            (&table::CLIENT_THROTTLE_TIME, Figure::ThrottleTime),
-        ] {
-            let clients = pushed.clients.iter();
-            sheet.each(
-                family,
-                clients.filter_map(|(id, figures)| Some(([id.clone()], figures.get(figure)?))),
-            )?;
-        }
-        Ok(())
+fn pushed_by_clients(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let Some(pushed) = &metrics.client_figures else { return Ok(()) };
+    sheet.one(&table::CLIENTS_OMITTED, Some(pushed.omitted))?;
+    for (family, figure) in [
+        (&table::CLIENT_PRODUCE_LATENCY, Figure::ProduceLatency),
+        (&table::CLIENT_QUEUE_TIME, Figure::QueueTime),
+        (&table::CLIENT_RECORD_ERROR_RATE, Figure::RecordErrorRate),
+        (&table::CLIENT_RECORD_RETRY_RATE, Figure::RecordRetryRate),
+        (&table::CLIENT_FETCH_LATENCY, Figure::FetchLatency),
+        (&table::CLIENT_COMMIT_LATENCY, Figure::CommitLatency),
+        (&table::CLIENT_REBALANCE_LATENCY, Figure::RebalanceLatency),
+        (&table::CLIENT_POLL_IDLE_RATIO, Figure::PollIdleRatio),
+        (&table::CLIENT_THROTTLE_TIME, Figure::ThrottleTime),
+    ] {
+        let clients = pushed.clients.iter();
+        sheet.each(family, clients.filter_map(|(id, figures)| Some(([id.clone()], figures.get(figure)?))))?;
     }
+    Ok(())
+}
 
-    fn groups(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        sheet.one(&table::GROUPS_OMITTED, self.consumer_groups_omitted)?;
-        let members = self.consumer_groups.iter().map(|g| ([g.group.clone()], g.members));
-        sheet.each(&table::GROUP_MEMBERS, members)?;
-        let committed = self.consumer_groups.iter().flat_map(|g| {
-            g.committed.iter().filter_map(|(topic, partition, offset)| {
-                let label = [g.group.clone(), topic.clone(), partition.to_string()];
-                Some((label, u64::try_from(*offset).ok()?))
-            })
-        });
-        sheet.each(&table::GROUP_OFFSET, committed)?;
-        self.per_group_and_topic(sheet, &table::GROUP_LAG, |lag| lag.records)?;
-        self.per_group_and_topic(sheet, &table::GROUP_LAG_SECONDS, |lag| Some(lag.age?.as_secs_f64()))?;
-        self.per_group_and_topic(sheet, &table::GROUP_EXPIRING, |lag| lag.expiring)?;
-        self.share_groups(sheet)
-    }
+fn groups(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    sheet.one(&table::GROUPS_OMITTED, metrics.consumer_groups_omitted)?;
+    let members = metrics.consumer_groups.iter().map(|g| ([g.group.clone()], g.members));
+    sheet.each(&table::GROUP_MEMBERS, members)?;
+    let committed = metrics.consumer_groups.iter().flat_map(|g| {
+        g.committed.iter().filter_map(|(topic, partition, offset)| {
+            let label = [g.group.clone(), topic.clone(), partition.to_string()];
+            Some((label, u64::try_from(*offset).ok()?))
+        })
+    });
+    sheet.each(&table::GROUP_OFFSET, committed)?;
+    per_group_and_topic(metrics, sheet, &table::GROUP_LAG, |lag| lag.records)?;
+    per_group_and_topic(metrics, sheet, &table::GROUP_LAG_SECONDS, |lag| Some(lag.age?.as_secs_f64()))?;
+    per_group_and_topic(metrics, sheet, &table::GROUP_EXPIRING, |lag| lag.expiring)?;
+    share_groups(metrics, sheet)
+}
 
-    fn share_groups(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        self.per_group_and_topic(sheet, &table::SHARE_ACQUIRED, |lag| Some(lag.share.as_ref()?.acquired))?;
-        self.per_group_and_topic(sheet, &table::SHARE_ARCHIVING, |lag| Some(lag.share.as_ref()?.archiving))?;
-        self.per_group_and_topic(sheet, &table::SHARE_FULL_WINDOWS, |lag| {
-            Some(lag.share.as_ref()?.full_windows)
-        })?;
-        let discarded = self.group_lags.iter().flat_map(|lag| {
-            let causes = lag.share.iter().flat_map(|share| &share.discarded);
-            causes.map(|(cause, records)| ([lag.group.clone(), lag.topic.clone(), cause.clone()], *records))
-        });
-        sheet.each(&table::SHARE_DISCARDED, discarded)
-    }
+fn share_groups(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    per_group_and_topic(metrics, sheet, &table::SHARE_ACQUIRED, |lag| Some(lag.share.as_ref()?.acquired))?;
+    per_group_and_topic(metrics, sheet, &table::SHARE_ARCHIVING, |lag| Some(lag.share.as_ref()?.archiving))?;
+    per_group_and_topic(metrics, sheet, &table::SHARE_FULL_WINDOWS, |lag| {
+        Some(lag.share.as_ref()?.full_windows)
+    })?;
+    let discarded = metrics.group_lags.iter().flat_map(|lag| {
+        let causes = lag.share.iter().flat_map(|share| &share.discarded);
+        causes.map(|(cause, records)| ([lag.group.clone(), lag.topic.clone(), cause.clone()], *records))
+    });
+    sheet.each(&table::SHARE_DISCARDED, discarded)
+}
 
-    fn per_group_and_topic<N: Into<Number>>(
-        &self,
-        sheet: &mut Sheet<'_>,
-        family: &Family,
-        value: impl Fn(&GroupLag) -> Option<N>,
-    ) -> fmt::Result {
-        let label = |lag: &GroupLag| [lag.group.clone(), lag.topic.clone()];
-        sheet.each(family, self.group_lags.iter().filter_map(|lag| Some((label(lag), value(lag)?))))
-    }
+fn per_group_and_topic<N: Into<Number>>(
+    metrics: &MetricsSnapshot,
+    sheet: &mut Sheet<'_>,
+    family: &Family,
+    value: impl Fn(&GroupLag) -> Option<N>,
+) -> fmt::Result {
+    let label = |lag: &GroupLag| [lag.group.clone(), lag.topic.clone()];
+    sheet.each(family, metrics.group_lags.iter().filter_map(|lag| Some((label(lag), value(lag)?))))
+}
 
-    fn partitions(&self, sheet: &mut Sheet<'_>) -> fmt::Result {
-        sheet.one(&table::PARTITIONS_OMITTED, self.partitions_omitted)?;
-        sheet.one(&table::TERM_CHANGES, self.term_changes)?;
-        self.per_partition(sheet, &table::TERM, |p| p.term)?;
-        self.per_partition(sheet, &table::HIGH_WATERMARK, |p| p.high_watermark?.try_into().ok())?;
-        self.per_partition(sheet, &table::LOG_START, |p| p.log_start_offset?.try_into().ok())?;
-        self.per_partition(sheet, &table::ISR_SIZE, |p| p.isr_size)?;
-        self.per_follower(sheet, &table::LAG_ENTRIES, |lag| lag.entries)?;
-        self.per_follower(sheet, &table::LAG_MS, |lag| lag.ms)
-    }
+fn partitions(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    sheet.one(&table::PARTITIONS_OMITTED, metrics.partitions_omitted)?;
+    sheet.one(&table::TERM_CHANGES, metrics.term_changes)?;
+    per_partition(metrics, sheet, &table::TERM, |p| p.term)?;
+    per_partition(metrics, sheet, &table::HIGH_WATERMARK, |p| p.high_watermark?.try_into().ok())?;
+    per_partition(metrics, sheet, &table::LOG_START, |p| p.log_start_offset?.try_into().ok())?;
+    per_partition(metrics, sheet, &table::ISR_SIZE, |p| p.isr_size)?;
+    per_follower(metrics, sheet, &table::LAG_ENTRIES, |lag| lag.entries)?;
+    per_follower(metrics, sheet, &table::LAG_MS, |lag| lag.ms)
+}
 
-    fn per_partition(
-        &self,
-        sheet: &mut Sheet<'_>,
-        family: &Family,
-        value: impl Fn(&PartitionMetrics) -> Option<u64>,
-    ) -> fmt::Result {
-        let label = |p: &PartitionMetrics| [p.topic.to_string(), p.partition.to_string()];
-        sheet.each(family, self.partitions.iter().filter_map(|p| Some((label(p), value(p)?))))
-    }
+fn per_partition(
+    metrics: &MetricsSnapshot,
+    sheet: &mut Sheet<'_>,
+    family: &Family,
+    value: impl Fn(&PartitionMetrics) -> Option<u64>,
+) -> fmt::Result {
+    let label = |p: &PartitionMetrics| [p.topic.to_string(), p.partition.to_string()];
+    sheet.each(family, metrics.partitions.iter().filter_map(|p| Some((label(p), value(p)?))))
+}
 
-    fn per_follower(
-        &self,
-        sheet: &mut Sheet<'_>,
-        family: &Family,
-        value: impl Fn(&FollowerLag) -> Option<u64>,
-    ) -> fmt::Result {
-        let pairs = self.partitions.iter().flat_map(|p| p.followers.iter().map(move |lag| (p, lag)));
-        let label = |p: &PartitionMetrics, lag: &FollowerLag| {
-            [p.topic.to_string(), p.partition.to_string(), lag.node_id.to_string()]
-        };
-        sheet.each(family, pairs.filter_map(|(p, lag)| Some((label(p, lag), value(lag)?))))
-    }
+fn per_follower(
+    metrics: &MetricsSnapshot,
+    sheet: &mut Sheet<'_>,
+    family: &Family,
+    value: impl Fn(&FollowerLag) -> Option<u64>,
+) -> fmt::Result {
+    let pairs = metrics.partitions.iter().flat_map(|p| p.followers.iter().map(move |lag| (p, lag)));
+    let label = |p: &PartitionMetrics, lag: &FollowerLag| {
+        [p.topic.to_string(), p.partition.to_string(), lag.node_id.to_string()]
+    };
+    sheet.each(family, pairs.filter_map(|(p, lag)| Some((label(p, lag), value(lag)?))))
 }
 
 impl From<&Latency> for Histogram {

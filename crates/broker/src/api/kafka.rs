@@ -9,6 +9,7 @@ use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use chronik_util::{concurrently, concurrently_by};
 use kafka_protocol::error::ResponseError;
+use kafka_protocol::messages;
 use kafka_protocol::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
     OffsetDeleteRequest, OffsetDeleteResponse,
@@ -460,8 +461,23 @@ impl Backend for Node {
     }
 }
 
-/// The coordinator answers most requests of consumer groups directly.
-impl<R: GroupRequest<StateTopic>> GroupApi<R> for Node {
+/// A request that the group coordinator handles by itself.
+trait CoordinatorRequest: GroupRequest<StateTopic> {}
+
+impl CoordinatorRequest for messages::ConsumerGroupDescribeRequest {}
+impl CoordinatorRequest for messages::DescribeGroupsRequest {}
+impl CoordinatorRequest for messages::HeartbeatRequest {}
+impl CoordinatorRequest for messages::JoinGroupRequest {}
+impl CoordinatorRequest for messages::LeaveGroupRequest {}
+impl CoordinatorRequest for messages::ListGroupsRequest {}
+impl CoordinatorRequest for messages::OffsetCommitRequest {}
+impl CoordinatorRequest for messages::OffsetFetchRequest {}
+impl CoordinatorRequest for messages::ShareGroupDescribeRequest {}
+impl CoordinatorRequest for messages::ShareGroupHeartbeatRequest {}
+impl CoordinatorRequest for messages::StreamsGroupDescribeRequest {}
+impl CoordinatorRequest for messages::SyncGroupRequest {}
+
+impl<R: CoordinatorRequest> GroupApi<R> for Node {
     fn call_coordinator(
         &self,
         client: Client,

@@ -259,7 +259,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     admin_port.open(api);
     info!(node = node.id(), cluster = %identity.cluster_id, "serving");
     let readiness = tasks.part();
-    readiness.0.spawn("readiness", &node, |node, task| {
+    readiness.0.spawn("readiness", &node.0, |node, task| {
         readiness::report(node.context, node.placement, node.ports.readiness.clone(), task)
     });
     Ok(Running {

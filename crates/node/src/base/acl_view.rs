@@ -14,7 +14,7 @@ use super::errors::ServiceError;
 pub struct AclView {
     authorizer: Arc<Authorizer>,
     principal: Arc<str>,
-    key_id: Arc<str>,
+    pub key_id: Arc<str>,
     address: IpAddr,
     /// The address in the form that ACLs have.
     host: Arc<str>,

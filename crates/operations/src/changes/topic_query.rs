@@ -14,7 +14,7 @@ pub(crate) type BrokerChanges = BTreeMap<String, Option<String>>;
 
 /// Which records of a topic are deleted.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum Removal {
+pub enum Removal {
     /// All of them.
     All,
     /// The records that the next retention check deletes if these are the topic's settings.
@@ -28,7 +28,7 @@ pub(crate) enum Removal {
 
 /// What one node asks of another about the topic of this id.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) enum TopicQuery {
+pub enum TopicQuery {
     /// Which records are deleted in the partitions that the node leads.
     Losses(Uuid, Removal),
     /// Which clients of the node have used the topic lately.
@@ -42,7 +42,7 @@ pub(crate) enum TopicQuery {
 
 /// The answer to a [`TopicQuery`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) enum TopicReply {
+pub enum TopicReply {
     Losses(Vec<Loss>),
     LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
     Clients { clients: Vec<TopicClient>, is_incomplete: bool },
@@ -58,7 +58,7 @@ impl LeaderCall for TopicQuery {}
 
 /// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Loss {
+pub struct Loss {
     pub(crate) partition: i32,
     pub(crate) log_start: i64,
     pub(crate) until: i64,

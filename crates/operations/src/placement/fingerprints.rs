@@ -41,7 +41,7 @@ const READ_BYTES: usize = 4 << 20;
 /// The end of a prefix of a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Fingerprint {
+pub struct Fingerprint {
     pub(super) index: u64,
     /// The offset after the records of the prefix.
     end_offset: u64,
@@ -68,7 +68,7 @@ pub(super) type Prefix = (GroupId, Option<u64>);
 
 /// Requests the fingerprints of logs that do not run.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct FingerprintRequest(BTreeSet<Prefix>);
+pub struct FingerprintRequest(BTreeSet<Prefix>);
 
 impl JsonCall for FingerprintRequest {
     const METHOD: Method = Method::Fingerprints;

@@ -23,12 +23,12 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The log of one replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Log {
-    pub(crate) group: GroupId,
+pub struct Log {
+    pub group: GroupId,
     /// The replica that owns the log.
     pub(crate) replica: Replica,
     /// Term and index of the last entry; `None` if the log is empty.
-    pub(crate) last: Option<(u64, u64)>,
+    pub last: Option<(u64, u64)>,
     /// The voters according to the newest entry about them in this log: one set, or two during a change of members.
     pub(crate) voters: Vec<Vec<Replica>>,
     /// The log as the admin API shows it.
@@ -40,7 +40,7 @@ pub(crate) struct Log {
 
 /// Asks a node for its logs of these groups.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct LogsRequest(Vec<GroupId>);
+pub struct LogsRequest(Vec<GroupId>);
 
 impl JsonCall for LogsRequest {
     const METHOD: Method = Method::Logs;

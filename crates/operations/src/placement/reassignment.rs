@@ -29,7 +29,7 @@ const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(10);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Asks the leader of a group to hand it over.
-pub(crate) struct HandOver {
+pub struct HandOver {
     group: GroupId,
     /// The broker that is to lead. `None`, which earlier versions send, stands for the preferred replica.
     transferee: Option<BrokerId>,

@@ -26,7 +26,7 @@ const DEFAULT_LIMIT: usize = 1000;
 
 /// Requests what a node has measured of its clients.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct ClientsRequest(Selection);
+pub struct ClientsRequest(Selection);
 
 impl JsonCall for ClientsRequest {
     const METHOD: Method = Method::Clients;

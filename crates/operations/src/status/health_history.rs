@@ -47,7 +47,7 @@ pub(super) struct Memory {
 
 /// Asks a node for its last day.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct HealthHistoryRequest;
+pub struct HealthHistoryRequest;
 
 impl JsonCall for HealthHistoryRequest {
     const METHOD: Method = Method::Past;
@@ -56,7 +56,7 @@ impl JsonCall for HealthHistoryRequest {
 
 /// A node's measurements. Older versions send and read only the hour.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct NodeHistory {
+pub struct NodeHistory {
     #[serde(flatten)]
     hour: NodePast,
     day: Option<NodePast>,

@@ -22,7 +22,7 @@ use chronik_node::base::errors::{ServiceError, stopping, topic_named, unknown};
 
 /// Requests the flows that a node has counted.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct TrafficRequest {
+pub struct TrafficRequest {
     topic: Option<String>,
 }
 

@@ -89,7 +89,7 @@ async fn undo(
     if action.starts_with("acl.") {
         allow(&principal, Role::Admin).map_err(rejected)?;
     }
-    history::require_undo(&change.object, &exact).map_err(rejected)?;
+    history::require_undo(&change.object, &exact).map_err(ApiError::from).map_err(rejected)?;
 
     let audit = Audit::new(action, change.object.clone(), request.dry_run, request.reason.as_ref())
         .sets(Vec::new())

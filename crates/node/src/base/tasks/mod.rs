@@ -53,7 +53,7 @@ pub struct Tasks {
 #[derive(Debug, Clone, Default)]
 pub struct TaskStatus {
     pub name: String,
-    pub(crate) last_success: Option<Instant>,
+    pub last_success: Option<Instant>,
     pub last_error: Option<String>,
     /// The failed passes and the panics since the task began.
     pub failures: u64,

@@ -52,7 +52,7 @@ pub struct NewTopic {
     pub partitions: Option<i32>,
     pub replication_factor: Option<i16>,
     /// Partitions with their brokers; empty if the cluster is to place them.
-    pub(crate) assignments: Vec<(i32, Vec<BrokerId>)>,
+    pub assignments: Vec<(i32, Vec<BrokerId>)>,
     pub config: BTreeMap<String, String>,
 }
 

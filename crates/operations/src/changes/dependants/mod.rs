@@ -92,7 +92,7 @@ pub(crate) struct Lookup {
 }
 
 /// The service that looks up dependants.
-pub(crate) struct Dependants {
+pub struct Dependants {
     pub(crate) context: Arc<Context>,
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
     pub(crate) access: Arc<Access>,
@@ -150,7 +150,7 @@ impl Dependants {
     }
 
     /// Responds to a request of the admin API.
-    pub(crate) async fn preview(&self, request: DependantsRequest, may_see: MaySee<'_>) -> DependantList {
+    pub async fn preview(&self, request: DependantsRequest, may_see: MaySee<'_>) -> DependantList {
         let DependantsRequest {
             alter_topics,
             delete_topics,

@@ -29,7 +29,7 @@ const CONCURRENCY: usize = 256;
 
 /// Requests that a leader restores records, and reports on its logs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct UndoDeletions {
+pub struct UndoDeletions {
     /// The change that is undone.
     revision: Revision,
     /// Each partition, and the log start offset to return to; `None` restores nothing.
@@ -50,7 +50,7 @@ impl LeaderCall for UndoDeletions {
 
 /// A log as the undo found it, and as it leaves it.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct LogReport {
+pub struct LogReport {
     marks: LogMarks,
     /// The first offset that existed or could be undeleted.
     first_kept: i64,
