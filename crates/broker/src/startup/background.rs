@@ -21,6 +21,7 @@ use chronik_node::coordinators::{dead_letters, transactions};
 use chronik_node::data::group_config::{share_policy, share_settings};
 use chronik_node::data::history;
 use chronik_node::data::topics::producer_ids;
+use chronik_operations::Services;
 use chronik_operations::placement::Placement;
 
 /// `serving` is the runtime that serves clients.
@@ -47,8 +48,8 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     tasks.essential("coordinators", serving, |task, stop| follow_leadership(node.clone(), task, stop));
     tasks.spawn(
         "dead letters",
-        node,
-        |Node { context, topics, record_access, consumer_groups, .. }, task| {
+        &node.0,
+        |Services { context, topics, record_access, consumer_groups, .. }, task| {
             let errors = consumer_groups.dead_letter_errors.clone();
             let share_topics = Box::new(move |group: String| {
                 let groups = consumer_groups.clone();
