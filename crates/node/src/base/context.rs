@@ -55,7 +55,7 @@ pub struct Context {
     pub groups: Groups,
     pub liveness: Liveness,
     pub partitions: Partitions,
-    pub(crate) deleted_ranges: super::deleted_ranges::DeletedRanges,
+    pub deleted_ranges: super::deleted_ranges::DeletedRanges,
     pub caller: Caller,
     pub automation: Automation,
     pub voter_selector: VoterSelector,

@@ -35,7 +35,7 @@ pub struct ForwardedAcknowledgements {
     pub partition: GroupId,
     pub group: String,
     pub member: String,
-    pub(crate) actions: Vec<(Range<i64>, Action)>,
+    pub actions: Vec<(Range<i64>, Action)>,
 }
 
 /// What became of [`ForwardedAcknowledgements`].
