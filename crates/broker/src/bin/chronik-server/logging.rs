@@ -7,6 +7,7 @@
 //! Must never: write a line with the target [`SECRET`] to anything but a terminal or a file that only its owner can read.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
+use std::collections::BTreeMap;
 use std::env;
 use std::fmt;
 use std::fs::File;
@@ -35,8 +36,20 @@ use tracing_subscriber::{Layer, Registry, reload};
 
 /// The target of the lines that record changes. `log_level` cannot hide them.
 const AUDIT: &str = "chronik_history::note";
-/// The layers of the broker whose modules a filter may name without the layer.
-const LAYERS: [&str; 6] = ["base", "data", "coordinators", "changes", "maintenance", "startup"];
+/// The parts of `broker` in a filter, and the targets of their lines.
+const SERVICES: [(&str, &str); 11] = [
+    ("base", "chronik_node::base"),
+    ("data", "chronik_node::data"),
+    ("coordinators", "chronik_node::coordinators"),
+    ("archive", "chronik_backup"),
+    ("link", "chronik_links"),
+    ("maintenance", "chronik_maintenance"),
+    ("changes", "chronik_operations::changes"),
+    ("placement", "chronik_operations::placement"),
+    ("reattach", "chronik_operations::reattach"),
+    ("status", "chronik_operations::status"),
+    ("startup", "chronik_broker::startup"),
+];
 
 /// A handle to the filter of the running log.
 pub struct LogFilter(reload::Handle<Targets, Registry>);
@@ -162,15 +175,21 @@ fn filter_of_levels(levels: &LogLevels) -> Targets {
         .with_target("chronik_", level(levels.default))
         .with_targets(modules)
         .with_target(AUDIT, Level::INFO);
-    with_layers(filter)
+    with_services(filter)
 }
 
-/// Lets a filter name a module of the broker without its layer: `broker::groups` for `broker::coordinators::groups`.
-fn with_layers(filter: Targets) -> Targets {
+/// Lets `broker` in a filter stand for all the crates of a node's services, and lets the filter name their modules without the
+/// layer: `broker::groups` for `chronik_node::coordinators::groups`.
+fn with_services(filter: Targets) -> Targets {
     let mut targets = Vec::new();
-    for (target, level) in &filter {
-        let Some(module) = target.strip_prefix("chronik_broker::") else { continue };
-        targets.extend(LAYERS.map(|layer| (format!("chronik_broker::{layer}::{module}"), level)));
+    // The last of equal targets counts, so `broker` comes before its parts.
+    for (target, level) in filter.iter().collect::<BTreeMap<_, _>>() {
+        let Some(part) = target.strip_prefix("chronik_broker") else { continue };
+        for (name, home) in SERVICES {
+            let within = part.strip_prefix("::").and_then(|part| part.strip_prefix(name));
+            let within = within.filter(|rest| rest.is_empty() || rest.starts_with("::"));
+            targets.push((format!("{home}{}", within.unwrap_or(part)), level));
+        }
     }
     // A target that the filter names itself keeps its level.
     targets.retain(|(target, _)| filter.iter().all(|(named, _)| named != target));
@@ -185,7 +204,7 @@ fn with_layers(filter: Targets) -> Targets {
 fn filter(wanted: &str) -> Targets {
     let usual = || Targets::new().with_default(Level::INFO);
     let wanted = if wanted.trim().is_empty() { usual() } else { wanted.parse().unwrap_or_else(|_| usual()) };
-    let wanted = with_layers(wanted);
+    let wanted = with_services(wanted);
     let names_openraft = wanted.iter().any(|(target, _)| target.starts_with("openraft"));
     if names_openraft { wanted } else { wanted.with_target("openraft", LevelFilter::OFF) }
 }
@@ -232,8 +251,12 @@ mod tests {
             ("debug", "openraft::core", Level::WARN, false),
             ("warn,raft::transport=debug", "chronik_raft::transport::link", Level::DEBUG, true),
             ("warn,raft::transport=debug", "chronik_raft::liveness", Level::INFO, false),
-            ("info,broker::groups=debug", "chronik_broker::coordinators::groups::lags", Level::DEBUG, true),
-            ("info,broker::groups=debug", "chronik_broker::coordinators::transactions", Level::DEBUG, false),
+            ("info,broker::groups=debug", "chronik_node::coordinators::groups::lags", Level::DEBUG, true),
+            ("info,broker::groups=debug", "chronik_node::coordinators::transactions", Level::DEBUG, false),
+            ("info,broker=debug", "chronik_backup::upload", Level::DEBUG, true),
+            ("info,broker::archive::upload=debug", "chronik_backup::upload", Level::DEBUG, true),
+            ("info,broker::archive=debug", "chronik_links::copier", Level::DEBUG, false),
+            ("info,broker=debug,broker::link=warn", "chronik_links::copier", Level::INFO, false),
             ("error", "hyper", Level::WARN, false),
             ("error,history::note=error", AUDIT, Level::INFO, true),
         ] {
