@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin::{QuotaStore, Requester, Steering, TopicAdmin};
+use chronik_admin::{QuotaStore, Steering, TopicAdmin};
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, ErasureState, GroupPause, LeadershipMove, OffsetChange, OffsetsReport,
@@ -13,6 +13,7 @@ use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
+use chronik_node::base::caller::Requester;
 
 use super::Verdict;
 

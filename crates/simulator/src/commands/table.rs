@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin::{Requester, ResponseFuture};
+use chronik_admin::ResponseFuture;
 #[allow(clippy::wildcard_imports, reason = "the tables name most requests and responses")]
 use chronik_admin_types::v1::*;
 use chronik_admin_types::{OperationView, RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
+use chronik_node::base::caller::Requester;
 
 use super::{Subject, catch_up, checks, run};
 
@@ -58,7 +59,7 @@ macro_rules! queries {
 
 queries! {
     AdminBackend::status() -> chronik_admin_types::Status;
-    AdminBackend::metrics() -> futures::future::BoxFuture<'static, chronik_admin::MetricsSnapshot>;
+    AdminBackend::metrics() -> futures::future::BoxFuture<'static, chronik_node::base::metrics::MetricsSnapshot>;
     TopicAdmin::deleted_topics() -> ResponseFuture<DeletedTopics>;
     TopicAdmin::topic_erasures(topic: String) -> ResponseFuture<TopicErasures>;
     RecordStore::read_records(topic: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage>;

@@ -106,7 +106,9 @@ impl Workload {
         until!("the standby follows", {
             let request = request.clone();
             let response = standby
-                .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+                .call_any(async move |node| {
+                    node.restore(request, chronik_node::base::caller::Requester::default()).await
+                })
                 .await?;
             response.err().is_none_or(|problem| problem.code == "standby").then_some(())
         });
@@ -422,7 +424,9 @@ pub(super) async fn restore_result(
     let response = until!(format!("{request:?} is answered"), {
         let request = request.clone();
         let response = session
-            .call_any(async move |node| node.restore(request, chronik_admin::Requester::default()).await)
+            .call_any(async move |node| {
+                node.restore(request, chronik_node::base::caller::Requester::default()).await
+            })
             .await?;
         Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))
     });

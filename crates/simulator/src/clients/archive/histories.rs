@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{Observe, Requester};
+use chronik_admin::Observe;
 use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{
     CopyRole, DeleteTopicRequest, EraseTopicRequest, PromoteRequest, Promoted, RestoreRequest,
@@ -13,6 +13,7 @@ use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::{LEVELS, MetadataImage};
+use chronik_node::base::caller::Requester;
 use kafka_protocol::error::ResponseError;
 use tokio::time::sleep;
 

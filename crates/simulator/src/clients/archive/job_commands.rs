@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin::Requester;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, RedeliverLettersRequest, RedeliverOffsetsRequest,
     RedeliverRequest, Right, SkipRecordsRequest,
 };
+use chronik_node::base::caller::Requester;
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 

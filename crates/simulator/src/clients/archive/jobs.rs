@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use chronik_admin::{Observe, Requester};
+use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
 use chronik_metadata::LETTER_IDENTITY_LEVEL;
+use chronik_node::base::caller::Requester;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
