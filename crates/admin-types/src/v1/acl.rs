@@ -8,23 +8,45 @@ use chronik_acl::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists ACLs, and whether they are enforced.
 pub const LIST_ACLS: Endpoint<(), Acls, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)])
-        .acl(AclRule::Cluster(Operation::Describe));
+    Endpoint::read("/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::Describe))
+        .describe("acls", "List ACLs, and whether they are enforced.")
+        .query(&[
+            ("principal", "filter by principal, such as User:alice"),
+            ("host", "filter by host"),
+            ("permission", "allow or deny"),
+            ("operation", "filter by operation, such as read"),
+            ("resource_type", "topic, group, cluster, transactional_id, delegation_token or user"),
+            ("name", "a resource name, matched according to pattern_type"),
+            ("pattern_type", "any, literal, prefixed, or match (all entries that apply to the resource)"),
+        ]);
 /// Creates ACL entries.
 pub const CREATE_ACLS: Endpoint<CreateAclsRequest, ChangedAcls, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))])
-        .acl(AclRule::Cluster(Operation::Alter));
+    Endpoint::change(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))], AuditAction::new("acl.create").undoable(), r#"{"acls": [{"principal": "User:alice", "host": "*", "permission": "allow", "operation": "read", "resource_type": "topic", "name": "orders", "pattern_type": "literal"}]}"#)
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("acls", "Create ACL entries.")
+.statuses(&[201])
+.without_plan();
 /// Deletes ACL entries.
-pub const DELETE_ACLS: Endpoint<DeleteAclsRequest, ChangedAcls, 0> =
-    Endpoint::new(HttpMethod::Delete, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Any)])
-        .acl(AclRule::Cluster(Operation::Alter));
+pub const DELETE_ACLS: Endpoint<DeleteAclsRequest, ChangedAcls, 0> = Endpoint::change(
+    HttpMethod::Delete,
+    "/admin/v1/acls",
+    Access::Admin,
+    &[Resource::Acl(Scope::Any)],
+    AuditAction::new("acl.delete").undoable(),
+    r#"{"filters": [{"principal": "User:alice"}], "reason": "she has left"}"#,
+)
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("acls", "Delete ACL entries, or list those that would be deleted.");
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[AuditAction::new("acl.create").undoable(), AuditAction::new("acl.delete").undoable()];
+pub(super) const ACTIONS: &[AuditAction] = &[CREATE_ACLS.action(), DELETE_ACLS.action()];
+
+change_requests!(CreateAclsRequest, DeleteAclsRequest);
 
 /// `GET /admin/v1/acls`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,16 +3,27 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclEntry, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclEntry, AclRule, Endpoint, Resource, Scope};
 
 /// Decides about one operation as the Kafka port of the responding node does.
-pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> = Endpoint::read(
     "/admin/v1/acls/check",
     Access::AdminOrBound,
     &[Resource::Acl(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe(
+    "acls",
+    "Decide whether a principal may do an operation, and name the deciding rule. A bound caller of any \
+     role can check its own principal.",
+)
+.query(&[
+    ("principal", "required; such as User:alice"),
+    ("host", "the client's IP address; by default, one that no entry names"),
+    ("operation", "required; such as read, but not all"),
+    ("resource_type", "required; topic, group, cluster, transactional_id, delegation_token or user"),
+    ("name", "required; the name of one resource, or kafka-cluster"),
+]);
 
 /// `GET /admin/v1/acls/check`. Each list has at most 100 items.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

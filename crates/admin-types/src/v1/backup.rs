@@ -3,55 +3,113 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{STALE, change_requests};
 use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// The clusters in the object store.
 pub const ARCHIVED_CLUSTERS: Endpoint<(), ArchivedClusters, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/clusters", Access::Read, &[Resource::Archive]);
+    Endpoint::read("/admin/v1/backup/clusters", Access::Read, &[Resource::Archive])
+        .describe("partitions", "List the clusters in the object store.");
 /// Reads back what the archive has of a partition, from an offset on, for a few seconds.
-pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::new(
-    HttpMethod::Get,
+pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::read(
     "/admin/v1/backup/verify/{topic}/{partition}/{offset}",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
+)
+.describe(
+    "partitions",
+    "Verify a partition's archive by reading it back for a few seconds, starting at an offset.",
 );
 /// Reads back the cluster's archived settings and indexes, and the footers of its shared objects, for a few seconds.
-pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/backup/verify-metadata", Access::Read, &[Resource::Archive]);
+pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> = Endpoint::read(
+    "/admin/v1/backup/verify-metadata",
+    Access::Read,
+    &[Resource::Archive],
+)
+.describe(
+    "partitions",
+    "Verify the archived settings, indexes and footers of shared objects by reading them back for a few \
+     seconds.",
+)
+.query(&[("after", "the field last of the previous response")]);
 /// Resumes paused archiving.
-pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/resume", Access::Operator, &[Resource::Archive]).slow();
+pub const RESUME_ARCHIVING: Endpoint<TimelineRequest, ChangedTimeline, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/backup/resume",
+    Access::Operator,
+    &[Resource::Archive],
+    AuditAction::new("backup.resume").phrase("resumed"),
+    r#"{"dry_run": true}"#,
+)
+.slow()
+.describe("partitions", "Resume paused archiving, after a move or in a clone.");
 /// Lets retention and purges delete from a timeline that no cluster uses.
-pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> = Endpoint::new(
+pub const ABANDON_TIMELINE: Endpoint<TimelineRequest, ChangedTimeline> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/backup/timelines/{timeline}/abandon",
     Access::Operator,
     &[Resource::Archive],
+    AuditAction::new("backup.abandon").phrase("abandoned"),
+    r#"{"dry_run": true}"#,
 )
-.slow();
+.slow()
+.describe("partitions", "Let retention and purges delete from a timeline that no cluster uses.");
 /// Lifts the fences that promoted standbys have left, so that the cluster accepts records again.
-pub const LIFT_FENCE: Endpoint<TimelineRequest, ChangedTimeline, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/backup/unfence", Access::Operator, &[Resource::Everything])
-        .slow();
-/// Restores topics from the archive.
-pub const RESTORE: Endpoint<RestoreRequest, RestoreResult, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/restore", Access::Operator, &[Resource::Everything]).slow();
-/// Promotes a standby, so that it accepts records.
-pub const PROMOTE: Endpoint<PromoteRequest, Promoted, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/promote", Access::Operator, &[Resource::Everything]).slow();
-/// Reports how far the archive lags.
-pub const BACKUP_STATUS: Endpoint<(), BackupStatus, 0> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/backup",
-    Access::Read,
-    &[Resource::Archive, Resource::Topic(Scope::Any)],
+pub const LIFT_FENCE: Endpoint<TimelineRequest, ChangedTimeline, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/backup/unfence",
+    Access::Operator,
+    &[Resource::Everything],
+    AuditAction::new("backup.unfence").phrase("lifted"),
+    r#"{"dry_run": true}"#,
+)
+.slow()
+.describe(
+    "partitions",
+    "Lift the fence that a promoted standby has left, so that the cluster accepts records again.",
 );
+/// Restores topics from the archive.
+pub const RESTORE: Endpoint<RestoreRequest, RestoreResult, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/restore",
+    Access::Operator,
+    &[Resource::Everything],
+    AuditAction::new("topic.restore"),
+    r#"{"topic": "orders", "new_name": "orders-at-noon", "at_ms": 1800000000000, "dry_run": true}"#,
+)
+.slow()
+.describe(
+    "partitions",
+    "Restore topics from the archive. Users and ACLs are restored only with the role admin, which follow \
+     requires.",
+);
+/// Promotes a standby, so that it accepts records.
+pub const PROMOTE: Endpoint<PromoteRequest, Promoted, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/promote",
+    Access::Operator,
+    &[Resource::Everything],
+    AuditAction::new("cluster.promote"),
+    r#"{"reason": "the other region is lost"}"#,
+)
+.slow()
+.describe("partitions", "Promote a standby, so that it accepts records.")
+.without_plan();
+/// Reports how far the archive lags.
+pub const BACKUP_STATUS: Endpoint<(), BackupStatus, 0> =
+    Endpoint::read("/admin/v1/backup", Access::Read, &[Resource::Archive, Resource::Topic(Scope::Any)])
+        .describe("partitions", "Backup status of the cluster.")
+        .query(&[STALE]);
 
 pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("backup.resume").phrase("resumed"),
-    AuditAction::new("backup.abandon").phrase("abandoned"),
-    AuditAction::new("backup.unfence").phrase("lifted"),
+    RESUME_ARCHIVING.action(),
+    ABANDON_TIMELINE.action(),
+    LIFT_FENCE.action(),
+    RESTORE.action(),
+    PROMOTE.action(),
 ];
+
+change_requests!(TimelineRequest, RestoreRequest, PromoteRequest);
 
 /// `GET /admin/v1/backup`: the cluster's backup status.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

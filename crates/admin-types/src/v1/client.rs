@@ -3,16 +3,28 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::LIMIT;
+use super::{Access, AclRule, Endpoint, Resource, Scope};
 
 /// The recent clients of all nodes. The query is a [`ClientFilter`].
-pub const LIST_CLIENTS: Endpoint<(), ClientActivity, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const LIST_CLIENTS: Endpoint<(), ClientActivity, 0> = Endpoint::read(
     "/admin/v1/clients",
     Access::Read,
     &[Resource::Client(Scope::Any), Resource::Topic(Scope::Any), Resource::Group(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("nodes", "List the recent Kafka clients with their rates, errors, latency and diagnoses.")
+.query(&[
+    ("name", "a whole client id, application name, principal, user name, group or IP address"),
+    ("client_id", "a substring of the client id"),
+    ("principal", "a substring of the principal"),
+    ("software", "a substring of the software's name and version, separated by a blank"),
+    ("node", "only what this node has measured"),
+    ("topic", "only the clients of this topic, with their byte rates in it"),
+    ("partition", "narrows the topic to one partition"),
+    ("window_secs", "the period to cover: 60 by default; nodes keep at most 1800"),
+    LIMIT,
+]);
 
 /// Selects clients.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

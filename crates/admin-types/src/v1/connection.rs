@@ -5,16 +5,32 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::LIMIT;
+use super::{Access, AclRule, AuditAction, Endpoint, Resource, Scope};
 
 /// Lists the open connections of Kafka clients on all nodes.
-pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::read(
     "/admin/v1/connections",
     Access::Read,
     &[Resource::Client(Scope::Any), Resource::Group(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("nodes", "List the open connections of Kafka clients on all nodes.")
+.query(&[
+    ("node", "only connections to this node"),
+    ("listener", "only connections to the listener of this name"),
+    ("host", "only connections from this IP address"),
+    ("principal", "a substring of the principal"),
+    ("client_id", "a substring of the client id"),
+    ("software", "a substring of the software's name and version, separated by a blank"),
+    ("group", "only connections over which a consumer of this group pushes its metrics"),
+    (
+        "sort",
+        "traffic (default), in, out, requests, age, idle, latency or busy, descending; client or \
+         node, ascending",
+    ),
+    LIMIT,
+]);
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[AuditAction::new("subscription.alter").undo_alternative("use kafka-client-metrics")];

@@ -8,6 +8,7 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Schema, Type};
 use utoipa::{PartialSchema, ToSchema};
 
+use super::endpoint::{NAME, change_requests};
 use super::{
     Access, AclRule, AuditAction, Diagnosis, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail,
     StreamsDetail,
@@ -15,38 +16,38 @@ use super::{
 use crate::decimal;
 
 /// Lists consumer groups, share groups and Streams groups.
-pub const LIST_GROUPS: Endpoint<(), GroupList, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const LIST_GROUPS: Endpoint<(), GroupList, 0> = Endpoint::read(
     "/admin/v1/groups",
     Access::Read,
     &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("consumer groups", "List consumer groups, share groups and Streams groups with their lag.");
 /// Describes a consumer group, a share group or a Streams group.
-pub const DESCRIBE_GROUP: Endpoint<(), GroupInfo> = Endpoint::new(
-    HttpMethod::Get,
+pub const DESCRIBE_GROUP: Endpoint<(), GroupInfo> = Endpoint::read(
     "/admin/v1/groups/{group}",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any), Resource::Client(Scope::Any)],
 )
-.acl(AclRule::Group(Operation::Describe));
+.acl(AclRule::Group(Operation::Describe))
+.describe("consumer groups", "Describe a consumer group, a share group or a Streams group.")
+.query(&[NAME]);
 /// Deletes a group without members, and its offsets.
-pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> = Endpoint::new(
+pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/groups/{group}",
     Access::Operator,
     &[Resource::Group(Scope::Path("group"))],
-)
-.acl(AclRule::Group(Operation::Delete));
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),
     AuditAction::new("group.delete").hazard(Hazard::OffsetDeletion).undoable(),
-    AuditAction::new("group.delete_offsets")
-        .phrase("some offsets deleted")
-        .hazard(Hazard::OffsetDeletion)
-        .undoable(),
-];
+    r#"{"dry_run": true, "reason": "not needed any more"}"#,
+)
+.acl(AclRule::Group(Operation::Delete))
+.describe("consumer groups", "Delete a consumer group that has no members.")
+.query(&[NAME]);
+
+pub(super) const ACTIONS: &[AuditAction] = &[DELETE_GROUP.action()];
+
+change_requests!(DeleteGroupRequest);
 
 /// `GET /admin/v1/groups`: the groups of all coordinators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

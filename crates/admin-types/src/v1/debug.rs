@@ -3,27 +3,27 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{
-    Access, AclRule, AuditEntry, ConfigView, Document, Endpoint, Event, HttpMethod, Resource, Scope,
-};
+use super::{Access, AclRule, AuditEntry, ConfigView, Document, Endpoint, Event, Resource, Scope};
 use crate::{Health, Members, Operations, Problem, Status, StorageReport};
 
 /// Returns the debug bundle of this node.
 pub const DEBUG_BUNDLE: Endpoint<(), DebugBundle, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/debug/bundle", Access::Admin, &[Resource::Everything]);
+    Endpoint::read("/admin/v1/debug/bundle", Access::Admin, &[Resource::Everything])
+        .describe("nodes", "Debug bundle of this node, without secrets.");
 /// Returns the debug bundle of any node.
-pub const NODE_DEBUG_BUNDLE: Endpoint<(), DebugBundle> = Endpoint::new(
-    HttpMethod::Get,
+pub const NODE_DEBUG_BUNDLE: Endpoint<(), DebugBundle> = Endpoint::read(
     "/admin/v1/debug/bundle/{id}",
     Access::Admin,
     &[Resource::Node(Scope::Path("id")), Resource::Everything],
-);
+)
+.describe("nodes", "Debug bundle of any node, without secrets; the request is forwarded to it.");
 /// Returns the `OpenAPI` description of this API.
-pub const OPENAPI: Endpoint<(), Document, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/openapi.json", Access::Read, &[]).acl(AclRule::Nodes);
+pub const OPENAPI: Endpoint<(), Document, 0> = Endpoint::read("/admin/v1/openapi.json", Access::Read, &[])
+    .acl(AclRule::Nodes)
+    .describe("description", "The OpenAPI description of this API.");
 /// Returns the HTML reference of this API.
-pub const API_REFERENCE: Endpoint<(), Document, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/docs", Access::Open, &[]);
+pub const API_REFERENCE: Endpoint<(), Document, 0> = Endpoint::read("/admin/docs", Access::Open, &[])
+    .describe("description", "The HTML reference of this API.");
 
 /// `GET /admin/v1/debug/bundle`: one node, at one moment, without secrets.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

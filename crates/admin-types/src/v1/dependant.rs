@@ -7,12 +7,11 @@ use chronik_acl::ResourceType;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclEntry, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclEntry, AclRule, Endpoint, Resource, Scope};
 
 /// Returns the dependants that some changes would affect, and changes nothing. Changes of users or ACLs need the role
 /// `admin`.
-pub const FIND_DEPENDANTS: Endpoint<DependantsRequest, DependantList, 0> = Endpoint::new(
-    HttpMethod::Post,
+pub const FIND_DEPENDANTS: Endpoint<DependantsRequest, DependantList, 0> = Endpoint::read_with_body(
     "/admin/v1/dependants",
     Access::Read,
     &[
@@ -23,9 +22,17 @@ pub const FIND_DEPENDANTS: Endpoint<DependantsRequest, DependantList, 0> = Endpo
         Resource::User(Scope::Any),
         Resource::Acl(Scope::Any),
     ],
+    r#"{"alter_topics": {"orders": {"partitions": 24}}, "delete_topics": ["carts"]}"#,
 )
 .acl(AclRule::Handler)
-.slow();
+.slow()
+.describe(
+    "cluster",
+    "List the clients, groups, Streams applications and links that changes would affect, without making \
+     them. Changes of users and ACLs need the role admin.",
+)
+// A request has all changes of a file, because one ACL entry can replace another.
+.max_body(4 << 20);
 
 /// `POST /admin/v1/dependants`. The changes are examined together. Unknown objects and invalid changes affect nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

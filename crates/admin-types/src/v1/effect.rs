@@ -4,17 +4,20 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, Resource, Scope};
 use crate::decimal;
 
 /// Returns the clients that wrote to a topic or read it in the last minutes.
-pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::new(
-    HttpMethod::Get,
+pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::read(
     "/admin/v1/topics/{topic}/clients",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
 )
-.acl(AclRule::Topic(Operation::Describe));
+.acl(AclRule::Topic(Operation::Describe))
+.describe(
+    "topics",
+    "Clients that produced to or consumed from a topic in the last five minutes, on any node.",
+);
 
 /// What a change of a topic would do now.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

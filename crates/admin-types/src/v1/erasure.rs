@@ -3,27 +3,33 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Starts to erase all deleted topics that had this name, or the one with this id.
-pub const ERASE_TOPIC: Endpoint<EraseTopicRequest, TopicErasures> = Endpoint::new(
+pub const ERASE_TOPIC: Endpoint<EraseTopicRequest, TopicErasures> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/erasures/{topic}",
     Access::Admin,
     &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
+    AuditAction::new("topic.purge")
+        .hazard(Hazard::TopicDeletion)
+        .undo_alternative("erased records cannot be brought back"),
+    r#"{"dry_run": true, "reason": "personal data"}"#,
 )
-.slow();
+.slow()
+.describe("topics", "Start to erase a deleted topic from all disks and the archive.");
 /// The progress of [`ERASE_TOPIC`].
-pub const TOPIC_ERASURES: Endpoint<(), TopicErasures> = Endpoint::new(
-    HttpMethod::Get,
+pub const TOPIC_ERASURES: Endpoint<(), TopicErasures> = Endpoint::read(
     "/admin/v1/erasures/{topic}",
     Access::Admin,
     &[Resource::Topic(Scope::Path("topic")), Resource::Archive],
-);
+)
+.describe("topics", "The progress of a deleted topic's erasure.");
 
-pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("topic.purge")
-    .hazard(Hazard::TopicDeletion)
-    .undo_alternative("erased records cannot be brought back")];
+pub(super) const ACTIONS: &[AuditAction] = &[ERASE_TOPIC.action()];
+
+change_requests!(EraseTopicRequest);
 
 /// `POST /admin/v1/erasures/{topic}`: erases all deleted topics that had this name, or the one with this id.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

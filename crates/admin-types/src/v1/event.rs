@@ -6,12 +6,22 @@ use std::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, EventStream, HttpMethod, Resource};
+use super::endpoint::STALE;
+use super::{Access, AclRule, Endpoint, EventStream, Resource};
 
 /// Streams events as they occur.
 pub const STREAM_EVENTS: Endpoint<(), EventStream<Event>, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/events", Access::Read, &[Resource::Everything])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/events", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler)
+        .describe(
+            "cluster",
+            "Stream events as they occur (event event); resync is sent first if events are missing.",
+        )
+        .query(&[STALE])
+        .headers(&[(
+            "Last-Event-ID",
+            "resume after this event id or journal position; default: from now on",
+        )]);
 
 /// Something that happened. `GET /admin/v1/events` sends each as one server-sent event named `event`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,20 +3,56 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, AuditRecord, Endpoint, Event, HttpMethod, Moment, Resource};
+use super::endpoint::{LIMIT, STALE, UNTIL};
+use super::{Access, AclRule, AuditRecord, Endpoint, Event, Moment, Resource};
 
 /// Lists the newest events of a period.
-pub const LIST_EVENTS: Endpoint<(), EventPage, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/journal", Access::Read, &[Resource::Everything])
-        .acl(AclRule::Handler);
+pub const LIST_EVENTS: Endpoint<(), EventPage, 0> = Endpoint::read(
+    "/admin/v1/journal",
+    Access::Read,
+    &[Resource::Everything],
+)
+.acl(AclRule::Handler)
+.describe("cluster", "List cluster events, oldest first.")
+.query(&[
+    STALE,
+    LIMIT,
+    ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
+    UNTIL,
+    (
+        "kind",
+        "only events of this EventKind, or of finding, member_evicted, offsets_expired, unread_deleted \
+         or records_skipped",
+    ),
+    ("object", "a substring of the object's name"),
+]);
 /// Lists the newest audit entries of a period.
 pub const LIST_AUDIT: Endpoint<(), AuditPage, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/audit", Access::Admin, &[Resource::Everything])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/audit", Access::Admin, &[Resource::Everything])
+        .acl(AclRule::Handler)
+        .describe("keys", "Audit log: who requested each change, and its outcome.")
+        .query(&[
+            ("limit", "at most 10,000; default 100"),
+            ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
+            ("until_ms", "latest time; next_until_ms continues a truncated response"),
+            ("object", "a substring of the object's description"),
+        ]);
 /// Returns the timeline of an object.
-pub const TIMELINE: Endpoint<(), TimelinePage> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/why/{object}", Access::Read, &[Resource::Everything])
-        .acl(AclRule::Handler);
+pub const TIMELINE: Endpoint<(), TimelinePage> = Endpoint::read(
+    "/admin/v1/why/{object}",
+    Access::Read,
+    &[Resource::Everything],
+)
+.acl(AclRule::Handler)
+.describe(
+    "cluster",
+    "Timeline of an object (orders, orders-3, node 2, group billing), with each entry under its cause.",
+)
+.query(&[
+    STALE,
+    ("since_ms", "earliest time, in milliseconds since the Unix epoch; default: a week before until_ms"),
+    UNTIL,
+]);
 
 /// Whether a limit has cut off the older part of the requested period.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -6,25 +6,35 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, ChangedValue, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::{NAME, STALE, change_requests};
+use super::{Access, AclRule, AuditAction, ChangedValue, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the settings that groups have set.
-pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const GROUP_CONFIGS: Endpoint<(), GroupConfigs, 0> = Endpoint::read(
     "/admin/v1/group-configs",
     Access::Read,
     &[Resource::Group(Scope::Any), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("consumer groups", "List the settings that groups have set.")
+.query(&[STALE]);
 /// Changes the settings of a group, which need not exist.
-pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::new(
+pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::change(
     HttpMethod::Patch,
     "/admin/v1/groups/{group}",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+    AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),
+    r#"{"config": {"share.retry.backoff.ms": "10000"}, "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::AlterConfigs));
+.acl(AclRule::Group(Operation::AlterConfigs))
+.describe("consumer groups", "Change the settings of a group, which need not exist.")
+.query(&[NAME]);
+
+pub(super) const ACTIONS: &[AuditAction] = &[ALTER_GROUP.action()];
+
+change_requests!(AlterGroupRequest);
 
 /// `GET /admin/v1/group-configs`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

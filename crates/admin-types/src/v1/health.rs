@@ -3,13 +3,16 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::STALE;
 use super::scrub::Scrubbed;
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource};
+use super::{Access, AclRule, Endpoint, Resource};
 
 /// Reports the cluster's health, with findings and remedies.
 pub const HEALTH_REPORT: Endpoint<(), HealthReport, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/health", Access::Read, &[Resource::Everything])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/health", Access::Read, &[Resource::Everything])
+        .acl(AclRule::Handler)
+        .describe("cluster", "Cluster health, with findings and remedies.")
+        .query(&[STALE]);
 
 /// `GET /admin/v1/health`: the whole cluster, as the responding node sees it. Needs no more than the role
 /// `read`.

@@ -5,26 +5,40 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Right, Role, Scope};
 
 /// Lists the API keys, including expired ones.
 pub const LIST_KEYS: Endpoint<(), KeyList, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/keys", Access::Admin, &[Resource::Key(Scope::Any)]);
+    Endpoint::read("/admin/v1/keys", Access::Admin, &[Resource::Key(Scope::Any)])
+        .describe("keys", "List API keys, without their secrets.");
 /// Creates an API key.
-pub const CREATE_KEY: Endpoint<NewKeyRequest, CreatedKey, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/keys", Access::Admin, &[Resource::Key(Scope::Body("name"))]);
+pub const CREATE_KEY: Endpoint<NewKeyRequest, CreatedKey, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/keys",
+    Access::Admin,
+    &[Resource::Key(Scope::Body("name"))],
+    AuditAction::new("key.create").undo_alternative("use chronikctl key revoke"),
+    r#"{"name": "the dashboard", "role": "read"}"#,
+)
+.describe("keys", "Create an API key; its secret is shown only once.")
+.statuses(&[201])
+.without_plan();
 /// Revokes an API key.
-pub const REVOKE_KEY: Endpoint<RevokeKeyRequest, KeyView> = Endpoint::new(
+pub const REVOKE_KEY: Endpoint<RevokeKeyRequest, KeyView> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/keys/{id}",
     Access::Admin,
     &[Resource::Key(Scope::Path("id"))],
-);
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("key.create").undo_alternative("use chronikctl key revoke"),
     AuditAction::new("key.revoke").undo_alternative("use chronikctl key create"),
-];
+    r#"{"reason": "its owner left"}"#,
+)
+.describe("keys", "Revoke an API key.")
+.without_plan();
+
+pub(super) const ACTIONS: &[AuditAction] = &[CREATE_KEY.action(), REVOKE_KEY.action()];
+
+change_requests!(NewKeyRequest, RevokeKeyRequest);
 
 /// `GET /admin/v1/keys`. The secrets are not in it: the cluster has only their hashes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -4,18 +4,29 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{NAME, change_requests};
 use super::{Access, AclRule, DiscardFilter, Endpoint, HttpMethod, Resource, Scope};
 
 /// Delivers the records of one page of dead letters to their share group again. The key also needs `records:read`, and
 /// `records:write` to republish.
-pub const REDELIVER_LETTERS: Endpoint<RedeliverLettersRequest, LettersRedelivered> = Endpoint::new(
+pub const REDELIVER_LETTERS: Endpoint<RedeliverLettersRequest, LettersRedelivered> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/redeliver-letters",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+    super::REDELIVER.action(),
+    r#"{"partition": 0, "offset": 0, "filter": {"topic": "jobs"}, "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Send one page of a share group's dead letters back. Also needs records:read, and records:write to \
+     republish.",
+)
+.query(&[NAME]);
+
+change_requests!(RedeliverLettersRequest);
 
 /// `POST /admin/v1/groups/{group}/redeliver-letters`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

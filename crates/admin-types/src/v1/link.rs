@@ -8,64 +8,92 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, LinkProgress, Resource, Scope};
+use super::endpoint::change_requests;
+use super::{Access, AuditAction, Endpoint, HttpMethod, LinkProgress, Resource, Scope};
 
 /// Lists cluster links with their lag.
-pub const LIST_LINKS: Endpoint<(), Links, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const LIST_LINKS: Endpoint<(), Links, 0> = Endpoint::read(
     "/admin/v1/links",
     Access::Read,
     &[Resource::Link(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.describe("links", "List cluster links with their lag.");
 /// Creates a link that copies topics from another cluster.
-pub const CREATE_LINK: Endpoint<NewLinkRequest, LinkAnswer, 0> = Endpoint::new(
+pub const CREATE_LINK: Endpoint<NewLinkRequest, LinkAnswer, 0> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/links",
     Access::AuditedAdmin,
     &[Resource::Link(Scope::Body("name")), Resource::Everything],
+    AuditAction::new("link.create"),
+    r#"{"name": "old", "connection": {"bootstrap": ["old-kafka:9092"]}, "topics": ["orders*"]}"#,
 )
-.slow();
+.slow()
+.describe("links", "Create a link that copies topics from another cluster. Requires the role admin.");
 /// Describes a link.
-pub const DESCRIBE_LINK: Endpoint<(), LinkInfo> = Endpoint::new(
-    HttpMethod::Get,
+pub const DESCRIBE_LINK: Endpoint<(), LinkInfo> = Endpoint::read(
     "/admin/v1/links/{link}",
     Access::Read,
     &[Resource::Link(Scope::Path("link")), Resource::Everything],
+)
+.describe(
+    "links",
+    "Describe a link: its topics, their lag, and what is not copied. Only the role admin sees ACLs and \
+     users.",
 );
 /// Changes a link's connection, patterns or rate.
-pub const ALTER_LINK: Endpoint<UpdateLinkRequest, LinkAnswer> = Endpoint::new(
+pub const ALTER_LINK: Endpoint<UpdateLinkRequest, LinkAnswer> = Endpoint::change(
     HttpMethod::Patch,
     "/admin/v1/links/{link}",
     Access::AuditedAdmin,
     &[Resource::Link(Scope::Path("link")), Resource::Everything],
+    AuditAction::new("link.alter"),
+    r#"{"rate": 52428800}"#,
 )
-.slow();
+.slow()
+.describe("links", "Change a link's connection, patterns or rate. Requires the role admin.");
 /// Deletes a link.
-pub const DELETE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+pub const DELETE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/links/{link}",
     Access::Operator,
     &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+    AuditAction::new("link.delete"),
+    r#"{"reason": "maintenance at the source"}"#,
 )
-.slow();
+.slow()
+.describe("links", "Delete a link. Its topics stay read-only until they are promoted or deleted.");
 /// Stops reading from a link's source.
-pub const PAUSE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+pub const PAUSE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/links/{link}/pause",
     Access::Operator,
     &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+    AuditAction::new("link.pause"),
+    r#"{"reason": "maintenance at the source"}"#,
 )
-.slow();
+.slow()
+.describe("links", "Stop reading from a link's source.");
 /// Resumes a link.
-pub const RESUME_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::new(
+pub const RESUME_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/links/{link}/resume",
     Access::Operator,
     &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
+    AuditAction::new("link.resume"),
+    r#"{"reason": "maintenance at the source"}"#,
 )
-.slow();
+.slow()
+.describe("links", "Resume a link, and try its stopped partitions again.");
 
-pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("link.reattach").hazard(Hazard::TopicDeletion)];
+pub(super) const ACTIONS: &[AuditAction] = &[
+    CREATE_LINK.action(),
+    ALTER_LINK.action(),
+    DELETE_LINK.action(),
+    PAUSE_LINK.action(),
+    RESUME_LINK.action(),
+];
+
+change_requests!(NewLinkRequest, UpdateLinkRequest, ChangeLinkRequest);
 
 /// How the nodes connect to the source.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -7,14 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{
-    Access, Endpoint, HttpMethod, LinkVerification, PromoteLinkedRequest, PromotionReport, Resource, Scope,
-    VerifyLinkRequest,
+    Access, AuditAction, Endpoint, HttpMethod, LinkVerification, PromoteLinkedRequest, PromotionReport,
+    Resource, Scope, VerifyLinkRequest,
 };
 use crate::units::count;
 
 /// Opens linked topics for writes.
-pub const PROMOTE_LINKED: Endpoint<PromoteLinkedRequest, PromotionReport, 0> = Endpoint::new(
+pub const PROMOTE_LINKED: Endpoint<PromoteLinkedRequest, PromotionReport, 0> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/link-promotions",
     Access::Operator,
@@ -24,11 +25,17 @@ pub const PROMOTE_LINKED: Endpoint<PromoteLinkedRequest, PromotionReport, 0> = E
         Resource::Group(Scope::Any),
         Resource::Acl(Scope::Any),
     ],
+    AuditAction::new("link.promote"),
+    r#"{"topics": ["orders"], "dry_run": true}"#,
 )
-.slow();
+.slow()
+.describe("links", "Open linked topics for writes. Check promoted and blockers in the response.")
+.query(&[(
+    "run",
+    "Lets the checks outlast the request: empty at first, and then progress.run of the last response.",
+)]);
 /// Compares a link's topics, partition counts, log starts and group offsets with its source.
-pub const COMPARE_LINK: Endpoint<CompareLinkRequest, LinkComparison> = Endpoint::new(
-    HttpMethod::Post,
+pub const COMPARE_LINK: Endpoint<CompareLinkRequest, LinkComparison> = Endpoint::read_with_body(
     "/admin/v1/links/{link}/compare",
     Access::Operator,
     &[
@@ -36,16 +43,27 @@ pub const COMPARE_LINK: Endpoint<CompareLinkRequest, LinkComparison> = Endpoint:
         Resource::Topic(Scope::Body("topics")),
         Resource::Group(Scope::Any),
     ],
+    r#"{"topics": ["orders"]}"#,
 )
-.slow();
+.slow()
+.describe(
+    "links",
+    "Compare a link's topics, partition counts, log starts and group offsets with its source.",
+);
 /// Compares a partition of a linked or promoted topic with its source.
-pub const VERIFY_LINK: Endpoint<VerifyLinkRequest, LinkVerification> = Endpoint::new(
-    HttpMethod::Post,
+pub const VERIFY_LINK: Endpoint<VerifyLinkRequest, LinkVerification> = Endpoint::read_with_body(
     "/admin/v1/topics/{topic}/verify-link",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Link(Scope::Any)],
+    r#"{"partition": 0}"#,
 )
-.slow();
+.slow()
+.describe("links", "Compare a partition of a linked or promoted topic with its source.")
+.query(&[("partial", "Only true is accepted: the response shows which records were not compared.")]);
+
+pub(super) const ACTIONS: &[AuditAction] = &[PROMOTE_LINKED.action()];
+
+change_requests!(PromoteLinkedRequest);
 
 /// Work that continues on the node. Repeat the request within 30 seconds, or the work is dropped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -4,7 +4,8 @@
 //! ever added. Versions before 2.3 wrote integers that may exceed 2^53 as strings, which are still read.
 //! Requests reject unknown fields: a misspelt `dry_run` must not become a real run.
 //!
-//! A subject's module also declares the [`Endpoint`] and the [`AuditAction`] of its operations.
+//! A subject's module also declares its operations, each as an [`Endpoint`]. Its `ACTIONS` lists the audit actions of
+//! these, and of the changes that only Kafka clients make.
 //!
 //! Must never: hold anything but data.
 
@@ -118,24 +119,32 @@ pub use user::*;
 pub use watch::*;
 
 const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
-    key::ACTIONS,
     acl::ACTIONS,
     backup::ACTIONS,
+    cluster::ACTIONS,
     connection::ACTIONS,
     consumer::ACTIONS,
     erasure::ACTIONS,
+    group_config::ACTIONS,
+    key::ACTIONS,
     link::ACTIONS,
+    link_check::ACTIONS,
     node::ACTIONS,
+    offset_deletion::ACTIONS,
     offsets::ACTIONS,
     partition::ACTIONS,
     quota::ACTIONS,
+    reattach::ACTIONS,
+    record::ACTIONS,
     recovery::ACTIONS,
+    replacement::ACTIONS,
     settings::ACTIONS,
     share::ACTIONS,
     steering::ACTIONS,
     topic::ACTIONS,
     transaction::ACTIONS,
     trim::ACTIONS,
+    undo::ACTIONS,
     user::ACTIONS,
 ];
 

@@ -7,6 +7,7 @@ use chronik_util::HostPort;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{STALE, change_requests};
 use super::partition::LeadershipMove;
 use super::{Access, AclRule, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
 use crate::decimal;
@@ -14,47 +15,45 @@ use crate::types::{NodeState, Role};
 
 /// Lists the nodes.
 pub const LIST_NODES: Endpoint<(), NodeList, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/nodes", Access::Read, &[Resource::Node(Scope::Any)])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/nodes", Access::Read, &[Resource::Node(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("nodes", "List nodes.")
+        .query(&[STALE]);
 /// Moves leaderships away from a node and keeps them away, so that the node can be stopped.
-pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::new(
+pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/nodes/{id}/drain",
     Access::Operator,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
+    AuditAction::new("node.drain").phrase("drained").undo_alternative("use chronikctl node undrain"),
+    r#"{"dry_run": true, "reason": "a new disk"}"#,
+)
+.describe("nodes", "Drain a node: move its leaderships away and keep them away, so that it can be stopped.");
 /// Lets a node lead partitions again.
-pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::new(
+pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/nodes/{id}/undrain",
     Access::Operator,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
-/// Returns a node's configuration, without secrets.
-pub const NODE_CONFIG: Endpoint<(), ConfigView> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/nodes/{id}/config",
-    Access::Read,
-    &[Resource::Node(Scope::Path("id"))],
-)
-.acl(AclRule::Cluster(Operation::DescribeConfigs));
-/// Describes a node.
-pub const DESCRIBE_NODE: Endpoint<(), NodeView> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/nodes/{id}",
-    Access::Read,
-    &[Resource::Node(Scope::Path("id"))],
-)
-.acl(AclRule::Nodes);
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("add-node").phrase("invited").undo_alternative("use chronikctl node remove"),
-    AuditAction::new("node.drain").phrase("drained").undo_alternative("use chronikctl node undrain"),
     AuditAction::new("node.undrain").phrase("undrained").undo_alternative("use chronikctl node drain"),
-    AuditAction::new("remove-node")
-        .phrase("to be removed")
-        .undo_alternative("while it runs, use chronikctl operation cancel"),
-];
+    r#"{"dry_run": true, "reason": "a new disk"}"#,
+)
+.describe("nodes", "Let a drained node lead partitions again.");
+/// Returns a node's configuration, without secrets.
+pub const NODE_CONFIG: Endpoint<(), ConfigView> =
+    Endpoint::read("/admin/v1/nodes/{id}/config", Access::Read, &[Resource::Node(Scope::Path("id"))])
+        .acl(AclRule::Cluster(Operation::DescribeConfigs))
+        .describe("nodes", "A node's configuration in force, without secrets.");
+/// Describes a node.
+pub const DESCRIBE_NODE: Endpoint<(), NodeView> =
+    Endpoint::read("/admin/v1/nodes/{id}", Access::Read, &[Resource::Node(Scope::Path("id"))])
+        .acl(AclRule::Nodes)
+        .describe("nodes", "Describe a node.")
+        .query(&[STALE]);
+
+pub(super) const ACTIONS: &[AuditAction] = &[DRAIN_NODE.action(), UNDRAIN_NODE.action()];
+
+change_requests!(DrainRequest);
 
 /// `GET /admin/v1/nodes`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -4,17 +4,32 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::{NAME, change_requests};
+use super::{Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Deletes the committed offsets of a group in a topic to which it is not subscribed, as Kafka's `OffsetDelete` does.
-pub const DELETE_OFFSETS: Endpoint<DeleteOffsetsRequest, DeletedOffsets> = Endpoint::new(
+pub const DELETE_OFFSETS: Endpoint<DeleteOffsetsRequest, DeletedOffsets> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/delete-offsets",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
+    AuditAction::new("group.delete_offsets")
+        .phrase("some offsets deleted")
+        .hazard(Hazard::OffsetDeletion)
+        .undoable(),
+    r#"{"topic": "orders", "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Delete));
+.acl(AclRule::Group(Operation::Delete))
+.describe(
+    "consumer groups",
+    "Delete the committed offsets of a consumer group in a topic to which it is not subscribed.",
+)
+.query(&[NAME]);
+
+pub(super) const ACTIONS: &[AuditAction] = &[DELETE_OFFSETS.action()];
+
+change_requests!(DeleteOffsetsRequest);
 
 /// `POST /admin/v1/groups/{group}/delete-offsets`. The group may have members that read other topics.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

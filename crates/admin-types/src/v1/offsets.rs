@@ -4,22 +4,31 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{NAME, change_requests};
 use super::{
     Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, OffsetChange, ResetOffsetsRequest, Resource,
     Scope,
 };
 
 /// Sets the committed offsets of a group without members.
-pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::new(
+pub const RESET_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/reset-offsets",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
+    AuditAction::new("group.reset_offsets").phrase("offsets changed").hazard(Hazard::OffsetReset).undoable(),
+    r#"{"topics": ["orders"], "to": "earliest", "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Set the committed offsets of a consumer group that has no members. With topics, a missing group is \
+     created.",
+)
+.query(&[NAME]);
 /// Copies the committed offsets of another group to this one.
-pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::new(
+pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/copy-offsets",
     Access::Operator,
@@ -28,14 +37,20 @@ pub const COPY_OFFSETS: Endpoint<CopyOffsetsRequest, OffsetsReport> = Endpoint::
         Resource::Group(Scope::Body("source")),
         Resource::Topic(Scope::Body("topics")),
     ],
+    AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),
+    r#"{"source": "billing-v1", "topics": ["orders"], "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Copy the committed offsets of another group to this one, which is created if it is missing.",
+)
+.query(&[NAME]);
 
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("group.copy_offsets").phrase("offsets copied").hazard(Hazard::OffsetReset).undoable(),
-    AuditAction::new("group.reset_offsets").phrase("offsets changed").hazard(Hazard::OffsetReset).undoable(),
-];
+pub(super) const ACTIONS: &[AuditAction] = &[RESET_OFFSETS.action(), COPY_OFFSETS.action()];
+
+change_requests!(ResetOffsetsRequest, CopyOffsetsRequest);
 
 /// `POST /admin/v1/groups/{group}/copy-offsets`. The group in the path receives the offsets, and must have no
 /// members.

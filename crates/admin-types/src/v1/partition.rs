@@ -4,66 +4,80 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{CURSOR, LIMIT, MATCH, STALE, change_requests};
 use super::scrub::Difference;
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 use crate::change::OperationView;
 use crate::decimal;
 
 /// Gives a partition another leader.
-pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> = Endpoint::new(
+pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer, 2> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/partitions/{topic}/{partition}/leader",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
+    AuditAction::new("leader.transfer")
+        .phrase("leader changed")
+        .undo_alternative("use chronikctl partition transfer-leader"),
+    r#"{"to": 2, "dry_run": true}"#,
 )
-.acl(AclRule::Cluster(Operation::Alter));
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("partitions", "Transfer a partition's leadership; returns once the new leader has taken over.");
 /// Starts a move of a partition's replicas, or only plans it.
-pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> = Endpoint::new(
+pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/partitions/{topic}/{partition}/replicas",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Cluster],
+    AuditAction::new("replicas.move").phrase("reassigned").undo_alternative("use chronikctl partition move"),
+    r#"{"replicas": [2, 3, 4], "dry_run": true}"#,
 )
-.acl(AclRule::Cluster(Operation::Alter));
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("partitions", "Reassign a partition's replicas. 200 for a dry run.")
+.headers(&[("If-Match", "the leader epoch in quotes: 412 if it does not match")])
+.statuses(&[200, 202]);
 /// Lists partitions, with filtering, sorting and paging.
 pub const LIST_PARTITIONS: Endpoint<(), Partitions, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/partitions", Access::Read, &[Resource::Topic(Scope::Any)])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/partitions", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("partitions", "List partitions, with filtering, sorting and paging.")
+        .query(&[
+            STALE,
+            ("topic", "filter by topic"),
+            MATCH,
+            ("node", "only partitions with a replica on this node"),
+            ("leader", "only partitions led by this node"),
+            ("state", "filter by state; comma-separated"),
+            ("sort", "name, lag, bytes or rate; a leading - reverses the order"),
+            LIMIT,
+            CURSOR,
+        ])
+        .headers(&[("If-None-Match", "the ETag of an earlier response: 304 if nothing changed")]);
 /// Describes a partition.
-pub const DESCRIBE_PARTITION: Endpoint<(), PartitionView, 2> = Endpoint::new(
-    HttpMethod::Get,
+pub const DESCRIBE_PARTITION: Endpoint<(), PartitionView, 2> = Endpoint::read(
     "/admin/v1/partitions/{topic}/{partition}",
     Access::Read,
     &[Resource::Topic(Scope::Path("topic"))],
 )
-.acl(AclRule::Topic(Operation::Describe));
+.acl(AclRule::Topic(Operation::Describe))
+.describe("partitions", "Describe a partition.")
+.query(&[STALE]);
 /// Lists Raft groups with their followers.
-pub const LIST_RAFT_GROUPS: Endpoint<(), RaftGroups, 0> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/raft",
-    Access::Read,
-    &[Resource::Cluster, Resource::Topic(Scope::Any)],
-)
-.acl(AclRule::Handler);
+pub const LIST_RAFT_GROUPS: Endpoint<(), RaftGroups, 0> =
+    Endpoint::read("/admin/v1/raft", Access::Read, &[Resource::Cluster, Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("partitions", "List Raft groups with their followers.")
+        .query(&[STALE, ("topic", "filter by topic"), MATCH, ("sort", "name, lag or term"), LIMIT, CURSOR]);
 /// Describes a Raft group.
-pub const DESCRIBE_RAFT_GROUP: Endpoint<(), RaftView> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/raft/{name}",
-    Access::Read,
-    &[Resource::Cluster, Resource::Topic(Scope::Any)],
-)
-.acl(AclRule::Handler);
+pub const DESCRIBE_RAFT_GROUP: Endpoint<(), RaftView> =
+    Endpoint::read("/admin/v1/raft/{name}", Access::Read, &[Resource::Cluster, Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("partitions", "Describe a Raft group.")
+        .query(&[STALE]);
 
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("cancel").phrase("cancelled"),
-    AuditAction::new("leader.transfer")
-        .phrase("leader changed")
-        .undo_alternative("use chronikctl partition transfer-leader"),
-    AuditAction::new("rebalance")
-        .phrase("rebalanced")
-        .undo_alternative("while it runs, use chronikctl operation cancel"),
-    AuditAction::new("replicas.move").phrase("reassigned").undo_alternative("use chronikctl partition move"),
-];
+pub(super) const ACTIONS: &[AuditAction] = &[TRANSFER_LEADER.action(), MOVE_REPLICAS.action()];
+
+change_requests!(TransferLeaderRequest, MoveReplicasRequest);
 
 /// `GET /admin/v1/partitions`. Query: `topic`, `node` (holds a replica), `leader`, `state` (repeatable by
 /// commas), `sort` (`name`, `lag`, `bytes`, `rate`; `-` in front reverses the order; `lag` is worst first),

@@ -6,31 +6,42 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists client quotas, which apply per node.
 pub const LIST_QUOTAS: Endpoint<(), Quotas, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/quotas", Access::Read, &[Resource::Quota(Scope::Any)])
-        .acl(AclRule::Cluster(Operation::DescribeConfigs));
+    Endpoint::read("/admin/v1/quotas", Access::Read, &[Resource::Quota(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::DescribeConfigs))
+        .describe("quotas", "List client quotas, which apply per node.");
 /// Sets or removes quotas.
-pub const ALTER_QUOTA: Endpoint<AlterQuotaRequest, QuotaView, 0> = Endpoint::new(
+pub const ALTER_QUOTA: Endpoint<AlterQuotaRequest, QuotaView, 0> = Endpoint::change(
     HttpMethod::Patch,
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
+    AuditAction::new("quota.set").undoable(),
+    r#"{"entity": {"user": "orders-service"}, "limits": {"producer_byte_rate": 10485760}}"#,
 )
-.acl(AclRule::Cluster(Operation::AlterConfigs));
+.acl(AclRule::Cluster(Operation::AlterConfigs))
+.describe("quotas", "Set or remove quotas of a user, a client id, both together, or an address.")
+.without_plan();
 /// Removes all quotas of a user, a client id, both together, or an address.
-pub const DELETE_QUOTA: Endpoint<DeleteQuotaRequest, QuotaView, 0> = Endpoint::new(
+pub const DELETE_QUOTA: Endpoint<DeleteQuotaRequest, QuotaView, 0> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
+    AuditAction::new("quota.delete").undoable(),
+    r#"{"entity": {"user": "orders-service"}}"#,
 )
-.acl(AclRule::Cluster(Operation::AlterConfigs));
+.acl(AclRule::Cluster(Operation::AlterConfigs))
+.describe("quotas", "Remove all quotas of a user, a client id, both together, or an address.")
+.without_plan();
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[AuditAction::new("quota.delete").undoable(), AuditAction::new("quota.set").undoable()];
+pub(super) const ACTIONS: &[AuditAction] = &[ALTER_QUOTA.action(), DELETE_QUOTA.action()];
+
+change_requests!(AlterQuotaRequest, DeleteQuotaRequest);
 
 /// A quota entity, as in Kafka: a name for `user`, for `client-id`, for both, or for `ip`. `null` instead of
 /// a name selects the default for those without a quota of their own.

@@ -3,10 +3,11 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Effect, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::change_requests;
+use super::{Access, AuditAction, Effect, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Deletes promoted topics, so that the link copies them again.
-pub const REATTACH: Endpoint<ReattachRequest, Reattachment> = Endpoint::new(
+pub const REATTACH: Endpoint<ReattachRequest, Reattachment> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/links/{link}/reattach",
     Access::Operator,
@@ -16,8 +17,15 @@ pub const REATTACH: Endpoint<ReattachRequest, Reattachment> = Endpoint::new(
         Resource::Group(Scope::Any),
         Resource::Client(Scope::Any),
     ],
+    AuditAction::new("link.reattach").hazard(Hazard::TopicDeletion),
+    r#"{"topics": ["orders"], "dry_run": true}"#,
 )
-.slow();
+.slow()
+.describe("links", "Delete promoted topics with what was written to them, and let the link copy them again.");
+
+pub(super) const ACTIONS: &[AuditAction] = &[REATTACH.action()];
+
+change_requests!(ReattachRequest);
 
 /// `POST /admin/v1/links/{link}/reattach`: deletes promoted topics here, so that the link copies them again.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

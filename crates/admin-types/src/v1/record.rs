@@ -5,41 +5,53 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Access, AclRule, Endpoint, HttpMethod, RecordBytes, RecordHeader, Resource, Scope, SearchFilter,
+    Access, AclRule, AuditAction, Endpoint, HttpMethod, RecordBytes, RecordHeader, Resource, Scope,
+    SearchFilter,
 };
 
 /// Looks up the start and end offsets of partitions, and the offsets at a time.
-pub const RECORD_OFFSETS: Endpoint<RecordOffsetsRequest, RecordOffsets> = Endpoint::new(
-    HttpMethod::Post,
+pub const RECORD_OFFSETS: Endpoint<RecordOffsetsRequest, RecordOffsets> = Endpoint::read_with_body(
     "/admin/v1/topics/{topic}/records/offsets",
     Access::ReadRecords,
     &[Resource::Topic(Scope::Path("topic"))],
+    r#"{"partitions": [0, 1], "at_ms": 1798261200000}"#,
 )
-.acl(AclRule::Topic(Operation::Describe));
+.acl(AclRule::Topic(Operation::Describe))
+.describe("records", "Look up the start and end offsets of partitions, and the offsets at a time.");
 /// Reads or searches one page of a partition's records.
-pub const READ_RECORDS: Endpoint<ReadRecordsRequest, RecordPage> = Endpoint::new(
-    HttpMethod::Post,
+pub const READ_RECORDS: Endpoint<ReadRecordsRequest, RecordPage> = Endpoint::read_with_body(
     "/admin/v1/topics/{topic}/records/read",
     Access::ReadRecords,
     &[Resource::Topic(Scope::Path("topic"))],
+    r#"{"partition": 0, "offset": 0, "max_records": 10, "filter": {"key": "order-17"}}"#,
 )
-.acl(AclRule::Topic(Operation::Read));
+.acl(AclRule::Topic(Operation::Read))
+.describe("records", "Read one page of a partition's records, or search it with a filter.");
 /// Allocates a producer id, with which writes are safe to repeat.
-pub const NEW_PRODUCER: Endpoint<ProducerRequest, ProducerInfo> = Endpoint::new(
+pub const NEW_PRODUCER: Endpoint<ProducerRequest, ProducerInfo> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/records/producer",
     Access::WriteRecords,
     &[Resource::Topic(Scope::Path("topic"))],
+    WRITE_RECORDS.action(),
+    r#"{"dry_run": true}"#,
 )
-.acl(AclRule::Topic(Operation::Write));
+.acl(AclRule::Topic(Operation::Write))
+.describe("records", "Allocate a producer id, with which writes are safe to repeat.");
 /// Appends records to a partition as one batch.
-pub const WRITE_RECORDS: Endpoint<WriteRecordsRequest, WrittenRecords> = Endpoint::new(
+pub const WRITE_RECORDS: Endpoint<WriteRecordsRequest, WrittenRecords> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/records/write",
     Access::WriteRecords,
     &[Resource::Topic(Scope::Path("topic"))],
+    AuditAction::new("records.write"),
+    r#"{"partition": 0, "records": [{"key": "order-17", "value": {"base64": "AAE="}}]}"#,
 )
-.acl(AclRule::Topic(Operation::Write));
+.acl(AclRule::Topic(Operation::Write))
+.describe("records", "Append records to a partition as one batch.")
+.max_body(MAX_WRITE_BODY);
+
+pub(super) const ACTIONS: &[AuditAction] = &[WRITE_RECORDS.action()];
 
 /// The most bytes of a request that writes records: the largest batch (64 MiB) in base64, and its JSON.
 pub const MAX_WRITE_BODY: usize = 96 << 20;

@@ -3,20 +3,28 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 use crate::decimal;
 
 /// Recovers partitions that have lost a majority of their replicas; a dry run only reports what survives.
-pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> = Endpoint::new(
+pub const RECOVER_PARTITIONS: Endpoint<RecoveryRequest, RecoveryReport, 0> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/recovery",
     Access::Operator,
     &[Resource::Node(Scope::Body("lost")), Resource::Topic(Scope::Any), Resource::Transaction(Scope::Any)],
+    AuditAction::new("partitions.recover").phrase("recovered").hazard(Hazard::UncleanRecovery),
+    r#"{"lost": [2, 3], "dry_run": true}"#,
 )
-.slow();
+.slow()
+.describe(
+    "partitions",
+    "Recover partitions that have permanently lost a majority of their replicas, from the surviving ones.",
+);
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[AuditAction::new("partitions.recover").phrase("recovered").hazard(Hazard::UncleanRecovery)];
+pub(super) const ACTIONS: &[AuditAction] = &[RECOVER_PARTITIONS.action()];
+
+change_requests!(RecoveryRequest);
 
 /// `POST /admin/v1/recovery`: recovers partitions without a majority from their surviving replicas. Records
 /// that only the lost nodes had are discarded.

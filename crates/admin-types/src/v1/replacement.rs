@@ -3,22 +3,30 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::change_requests;
+use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Checks that a node can be replaced, and records the replacement in the audit log.
-pub const REPLACE_NODE: Endpoint<ReplaceNodeRequest, NodeReplacement> = Endpoint::new(
+pub const REPLACE_NODE: Endpoint<ReplaceNodeRequest, NodeReplacement> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/nodes/{id}/replacement",
     Access::Operator,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
+    AuditAction::new("node.replace"),
+    r#"{"successor": 5, "reason": "its disk has failed"}"#,
+)
+.describe("nodes", "Check that a node that has lost its disk can be replaced, and audit the replacement.");
 /// How far the replicas of a node are rebuilt.
-pub const NODE_REPLACEMENT: Endpoint<(), NodeReplacement> = Endpoint::new(
-    HttpMethod::Get,
+pub const NODE_REPLACEMENT: Endpoint<(), NodeReplacement> = Endpoint::read(
     "/admin/v1/nodes/{id}/replacement",
     Access::Read,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
+)
+.describe("nodes", "How far the replicas of a node that has lost its disk are rebuilt.");
+
+pub(super) const ACTIONS: &[AuditAction] = &[REPLACE_NODE.action()];
+
+change_requests!(ReplaceNodeRequest);
 
 /// `POST /admin/v1/nodes/{id}/replacement`: checks a replacement, and records it in the audit log. The replicas are
 /// rebuilt once the node starts with an empty data directory, or is removed by force.

@@ -6,14 +6,16 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AclRule, AuditAction, ChangedValue, Effect, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the node settings and topic defaults that are set at run time.
 pub const LIST_SETTINGS: Endpoint<(), LiveSettings, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/settings", Access::Read, &[Resource::Cluster])
-        .acl(AclRule::Cluster(Operation::DescribeConfigs));
+    Endpoint::read("/admin/v1/settings", Access::Read, &[Resource::Cluster])
+        .acl(AclRule::Cluster(Operation::DescribeConfigs))
+        .describe("nodes", "List the node settings and topic defaults that are set at run time.");
 /// Sets or removes run-time values of settings.
-pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = Endpoint::new(
+pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = Endpoint::change(
     HttpMethod::Patch,
     "/admin/v1/settings",
     Access::Operator,
@@ -23,13 +25,18 @@ pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = En
         Resource::Group(Scope::Any),
         Resource::Client(Scope::Any),
     ],
-);
-
-pub(super) const ACTIONS: &[AuditAction] = &[
     AuditAction::new("config.set").undoable(),
-    AuditAction::new("config.unset").undoable(),
-    AuditAction::new("node.alter").undoable(),
-];
+    r#"{"node_id": 2, "settings": {"replica_move_rate": "100MiB", "log_level": null}}"#,
+)
+.describe("nodes", "Set or remove run-time values of node settings or topic defaults, for one node or all.");
+
+/// The action of an [`ALTER_SETTINGS`] that only removes values.
+pub const UNSET_SETTINGS: AuditAction = AuditAction::new("config.unset").undoable();
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[ALTER_SETTINGS.action(), UNSET_SETTINGS, AuditAction::new("node.alter").undoable()];
+
+change_requests!(AlterSettingsRequest);
 
 /// `GET /admin/v1/settings`: the node settings that are set at run time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

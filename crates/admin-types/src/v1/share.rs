@@ -6,38 +6,65 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{NAME, change_requests};
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// The records that a share group has discarded.
-pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> = Endpoint::new(
-    HttpMethod::Get,
+pub const DISCARDED_RECORDS: Endpoint<(), DiscardedRecords> = Endpoint::read(
     "/admin/v1/groups/{group}/discarded",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Group(Operation::Describe));
+.acl(AclRule::Group(Operation::Describe))
+.describe("consumer groups", "List the offsets of the records that a share group has discarded.")
+.query(&[
+    NAME,
+    ("topic", "only this topic"),
+    ("partition", "only this partition of the topic"),
+    ("first_offset", "only from this offset of the partition on"),
+    ("last_offset", "only up to and including this offset of the partition"),
+    ("cause", DISCARD_CAUSES),
+    ("since_ms", "only records discarded at or after this time, in milliseconds since 1970"),
+    ("limit", "the most ranges to return, up to 10000; 1000 by default"),
+]);
 /// Delivers discarded records to their share group again.
-pub const REDELIVER: Endpoint<RedeliverRequest, RedeliveryResult> = Endpoint::new(
+pub const REDELIVER: Endpoint<RedeliverRequest, RedeliveryResult> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/redeliver",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+    AuditAction::new("group.redeliver")
+        .phrase("records redelivered")
+        .undo_alternative("use chronikctl group skip for the records that are still unfinished"),
+    r#"{"filter": {"topic": "jobs", "cause": "delivery_limit"}, "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe("consumer groups", "Deliver discarded records to their share group again.")
+.query(&[NAME]);
 /// Delivers single records to their share group again, such as those that its dead letters name.
-pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> = Endpoint::new(
+pub const REDELIVER_OFFSETS: Endpoint<RedeliverOffsetsRequest, OffsetsRedelivered> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/redeliver-offsets",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
+    REDELIVER.action(),
+    r#"{"topic": "jobs", "partition": 0, "offsets": [7, 12], "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Deliver single records to their share group again, such as those that its dead letters name.",
+)
+.query(&[NAME]);
 
-pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("group.redeliver")
-    .phrase("records redelivered")
-    .undo_alternative("use chronikctl group skip for the records that are still unfinished")];
+/// The names of the causes of a discard, for people.
+pub const DISCARD_CAUSES: &str = "rejected, delivery_limit, skipped or retention";
+
+pub(super) const ACTIONS: &[AuditAction] = &[REDELIVER.action()];
+
+change_requests!(RedeliverRequest, RedeliverOffsetsRequest);
 
 /// The settings and the delivery state of a share group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

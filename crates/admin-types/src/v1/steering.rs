@@ -4,6 +4,7 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{NAME, change_requests};
 use super::{
     Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, OffsetsReport, ResetOffsetsRequest, Resource,
     Scope,
@@ -11,65 +12,91 @@ use super::{
 use crate::decimal;
 
 /// Returns what is paused of a group.
-pub const GROUP_PAUSE: Endpoint<(), GroupPause> = Endpoint::new(
-    HttpMethod::Get,
+pub const GROUP_PAUSE: Endpoint<(), GroupPause> = Endpoint::read(
     "/admin/v1/groups/{group}/pause",
     Access::Read,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Group(Operation::Describe));
+.acl(AclRule::Group(Operation::Describe))
+.describe("consumer groups", "Show which partitions of a consumer group are paused.")
+.query(&[NAME]);
 /// Pauses a group or some of its partitions.
-pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
+pub const PAUSE_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/pause",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+    AuditAction::new("group.pause").phrase("paused").undo_alternative("use chronikctl group resume"),
+    r#"{"topics": ["orders"], "partitions": [3], "reason": "the database is down"}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Take partitions away from the members of a group that uses the consumer protocol.",
+)
+.query(&[NAME]);
 /// Resumes a group or some of its partitions.
-pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::new(
+pub const RESUME_GROUP: Endpoint<PauseGroupRequest, GroupPause> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/resume",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
+    AuditAction::new("group.resume").phrase("resumed").undo_alternative("use chronikctl group pause"),
+    r#"{"topics": ["orders"], "partitions": [3], "reason": "the database is down"}"#,
 )
 .slow()
-.acl(AclRule::Group(Operation::Read));
+.acl(AclRule::Group(Operation::Read))
+.describe("consumer groups", "Assign paused partitions to the members of their group again.")
+.query(&[NAME]);
 /// Moves a group past a record.
-pub const SKIP_RECORDS: Endpoint<SkipRecordsRequest, OffsetsReport> = Endpoint::new(
+pub const SKIP_RECORDS: Endpoint<SkipRecordsRequest, OffsetsReport> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/groups/{group}/skip",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topic"))],
-)
-.slow()
-.acl(AclRule::Group(Operation::Read));
-/// Sets the offsets of a group that may have members.
-pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::new(
-    HttpMethod::Post,
-    "/admin/v1/groups/{group}/reset-live-offsets",
-    Access::Operator,
-    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
-)
-.slow()
-.acl(AclRule::Group(Operation::Read));
-
-const RESET_AGAIN: &str = "use chronikctl group reset-offsets --live with the earlier offsets; \
-     after a skip in a share group, use chronikctl group redeliver";
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("group.pause").phrase("paused").undo_alternative("use chronikctl group resume"),
-    AuditAction::new("group.reset_live_offsets")
-        .phrase("offsets changed")
-        .hazard(Hazard::OffsetReset)
-        .undo_alternative(RESET_AGAIN),
-    AuditAction::new("group.resume").phrase("resumed").undo_alternative("use chronikctl group pause"),
     AuditAction::new("group.skip")
         .phrase("records skipped")
         .hazard(Hazard::OffsetReset)
         .undo_alternative(RESET_AGAIN),
-];
+    r#"{"topic": "orders", "partition": 3, "through": 1200, "dry_run": true}"#,
+)
+.slow()
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Move a group past a record. It may have members if it uses the consumer protocol.",
+)
+.query(&[NAME])
+// A backlog of delayed and redelivered records can have many ranges.
+.max_body(1 << 20);
+/// Sets the offsets of a group that may have members.
+pub const RESET_LIVE_OFFSETS: Endpoint<ResetOffsetsRequest, OffsetsReport> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/groups/{group}/reset-live-offsets",
+    Access::Operator,
+    &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Body("topics"))],
+    AuditAction::new("group.reset_live_offsets")
+        .phrase("offsets changed")
+        .hazard(Hazard::OffsetReset)
+        .undo_alternative(RESET_AGAIN),
+    r#"{"topics": ["orders"], "to": "earliest", "dry_run": true}"#,
+)
+.slow()
+.acl(AclRule::Group(Operation::Read))
+.describe(
+    "consumer groups",
+    "Set the committed offsets of a group. It may have members if it uses the consumer protocol.",
+)
+.query(&[NAME]);
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[PAUSE_GROUP.action(), RESUME_GROUP.action(), SKIP_RECORDS.action(), RESET_LIVE_OFFSETS.action()];
+
+change_requests!(PauseGroupRequest, SkipRecordsRequest);
+
+const RESET_AGAIN: &str = "use chronikctl group reset-offsets --live with the earlier offsets; \
+     after a skip in a share group, use chronikctl group redeliver";
 
 /// The state of a group that an operator has paused as a whole.
 pub const PAUSED: &str = "Paused";

@@ -3,23 +3,29 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::STALE;
 use super::health::Finding;
-use super::{Access, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, Endpoint, Resource, Scope};
 
 /// Checks whether several nodes can be stopped together.
-pub const CAN_STOP_NODES: Endpoint<(), CanStopNodes, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const CAN_STOP_NODES: Endpoint<(), CanStopNodes, 0> = Endpoint::read(
     "/admin/v1/can-stop",
     Access::Read,
     &[Resource::Node(Scope::Any), Resource::Topic(Scope::Any)],
-);
+)
+.describe(
+    "nodes",
+    "Whether several nodes, or a rack, can be stopped together, and what would stop otherwise.",
+)
+.query(&[STALE, ("nodes", "node ids; comma-separated"), ("rack", "all nodes of this rack; may be repeated")]);
 /// Reports whether a node can be stopped without interrupting clients.
-pub const CAN_STOP_NODE: Endpoint<(), CanStop> = Endpoint::new(
-    HttpMethod::Get,
+pub const CAN_STOP_NODE: Endpoint<(), CanStop> = Endpoint::read(
     "/admin/v1/nodes/{id}/can-stop",
     Access::Read,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-);
+)
+.describe("nodes", "Whether this node can be stopped now without interrupting clients, and if not, why.")
+.query(&[STALE]);
 
 /// `GET /admin/v1/nodes/{id}/can-stop`: whether the node can be stopped now without interrupting clients, and
 /// if not, why.

@@ -6,17 +6,19 @@ use chronik_util::{Tolerance, majority};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::STALE;
+use super::{Access, AclRule, Endpoint, Resource, Scope};
 use crate::units::count;
 
 /// The cluster's present fault tolerance.
-pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> = Endpoint::read(
     "/admin/v1/fault-tolerance",
     Access::Read,
     &[Resource::Cluster, Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("cluster", "How many nodes and racks the cluster can lose now, and what limits that.")
+.query(&[STALE]);
 
 /// The codes of the findings about fault tolerance. They do not change the verdict.
 pub const TOLERANCE_FINDINGS: [&str; 3] = ["rack_tolerance_reduced", "no_fault_tolerance", "too_few_racks"];

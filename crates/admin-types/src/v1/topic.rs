@@ -7,72 +7,90 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::effect::Effect;
+use super::endpoint::{STALE, change_requests};
 use super::partition::{PartitionState, PartitionView};
 use super::{Access, AclRule, AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod, Resource, Scope};
 use crate::decimal;
 
 /// Creates a topic.
-pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> = Endpoint::new(
+pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/topics",
     Access::Operator,
     &[Resource::Topic(Scope::Body("topic"))],
+    AuditAction::new("topic.create").undo_alternative("use chronikctl topic delete"),
+    r#"{"topic": "orders", "partitions": 6, "replication_factor": 3, "config": {"retention.ms": "3600000"}}"#,
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("topics", "Create a topic. 200 for a dry run.")
+.statuses(&[200, 201]);
 /// Changes a topic's partitions or settings.
-pub const ALTER_TOPIC: Endpoint<AlterTopicRequest, TopicAnswer> = Endpoint::new(
+pub const ALTER_TOPIC: Endpoint<AlterTopicRequest, TopicAnswer> = Endpoint::change(
     HttpMethod::Patch,
     "/admin/v1/topics/{topic}",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
+    AuditAction::new("topic.alter").undoable(),
+    r#"{"partitions": 12, "config": {"retention.ms": "3600000", "retention.bytes": null}}"#,
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("topics", "Add partitions to a topic and change its settings, atomically.");
 /// Deletes a topic.
-pub const DELETE_TOPIC: Endpoint<DeleteTopicRequest, TopicAnswer> = Endpoint::new(
+pub const DELETE_TOPIC: Endpoint<DeleteTopicRequest, TopicAnswer> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/topics/{topic}",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
+    AuditAction::new("topic.delete")
+        .hazard(Hazard::TopicDeletion)
+        .undo_alternative("use chronikctl topic undelete"),
+    r#"{"dry_run": true, "reason": "not needed any more"}"#,
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("topics", "Delete a topic.");
 /// The deleted topics that can be restored.
 pub const DELETED_TOPICS: Endpoint<(), DeletedTopics, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/deleted-topics", Access::Read, &[Resource::Topic(Scope::Any)])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/deleted-topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("topics", "List deleted topics that can be restored.");
 /// Brings a deleted topic back.
-pub const UNDELETE_TOPIC: Endpoint<UndeleteTopicRequest, TopicAnswer> = Endpoint::new(
+pub const UNDELETE_TOPIC: Endpoint<UndeleteTopicRequest, TopicAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/undelete",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Topic(Scope::Body("new_name"))],
-)
-.acl(AclRule::Handler);
-/// Lists topics.
-pub const LIST_TOPICS: Endpoint<(), Topics, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/topics", Access::Read, &[Resource::Topic(Scope::Any)])
-        .acl(AclRule::Handler);
-/// Lists the partition count, replication factor and overridden settings of all topics.
-pub const TOPIC_CONFIGS: Endpoint<(), TopicConfigs, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/topic-configs", Access::Read, &[Resource::Topic(Scope::Any)])
-        .acl(AclRule::Handler);
-/// Describes a topic.
-pub const DESCRIBE_TOPIC: Endpoint<(), TopicDetail> = Endpoint::new(
-    HttpMethod::Get,
-    "/admin/v1/topics/{topic}",
-    Access::Read,
-    &[Resource::Topic(Scope::Path("topic"))],
-)
-.acl(AclRule::Topic(Operation::Describe));
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("topic.alter").undoable(),
-    AuditAction::new("topic.create").undo_alternative("use chronikctl topic delete"),
-    AuditAction::new("topic.delete")
-        .hazard(Hazard::TopicDeletion)
-        .undo_alternative("use chronikctl topic undelete"),
     AuditAction::new("topic.undelete")
         .undo_alternative("use chronikctl topic delete, or chronikctl topic trim for records"),
-];
+    r#"{"new_name": "orders-as-they-were"}"#,
+)
+.acl(AclRule::Handler)
+.describe("topics", "Restore a deleted topic.");
+/// Lists topics.
+pub const LIST_TOPICS: Endpoint<(), Topics, 0> =
+    Endpoint::read("/admin/v1/topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("topics", "List topics.")
+        .query(&[STALE, ("internal", "true: include internal topics")]);
+/// Lists the partition count, replication factor and overridden settings of all topics.
+pub const TOPIC_CONFIGS: Endpoint<(), TopicConfigs, 0> =
+    Endpoint::read("/admin/v1/topic-configs", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe(
+            "topics",
+            "List the partition count, replication factor and overridden settings of all topics.",
+        )
+        .query(&[STALE]);
+/// Describes a topic.
+pub const DESCRIBE_TOPIC: Endpoint<(), TopicDetail> =
+    Endpoint::read("/admin/v1/topics/{topic}", Access::Read, &[Resource::Topic(Scope::Path("topic"))])
+        .acl(AclRule::Topic(Operation::Describe))
+        .describe("topics", "Describe a topic.")
+        .query(&[STALE]);
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[CREATE_TOPIC.action(), ALTER_TOPIC.action(), DELETE_TOPIC.action(), UNDELETE_TOPIC.action()];
+
+change_requests!(CreateTopicRequest, AlterTopicRequest, DeleteTopicRequest, UndeleteTopicRequest);
 
 /// `GET /admin/v1/topics`. Query: `internal=true` shows internal topics too.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

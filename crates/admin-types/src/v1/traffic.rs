@@ -3,16 +3,23 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::LIMIT;
+use super::{Access, AclRule, Endpoint, Resource, Scope};
 
 /// Shows the traffic between racks, and the settings that would reduce it.
-pub const RACK_TRAFFIC: Endpoint<(), RackTraffic, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const RACK_TRAFFIC: Endpoint<(), RackTraffic, 0> = Endpoint::read(
     "/admin/v1/traffic",
     Access::Read,
     &[Resource::Cluster, Resource::Client(Scope::Any), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("nodes", "Show the traffic between racks, and the settings that would reduce it.")
+.query(&[
+    ("node", "only the traffic of this node with its clients, and what it sends to other nodes"),
+    ("topic", "only this topic"),
+    ("client_id", "a substring of the client id"),
+    LIMIT,
+]);
 
 /// `GET /admin/v1/traffic`. Each list has the highest rate first. Rates are averages with a half-life of one minute.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

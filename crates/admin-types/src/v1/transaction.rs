@@ -5,37 +5,46 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AclRule, AuditAction, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// The transactions that have not ended.
-pub const LIST_TRANSACTIONS: Endpoint<(), TransactionList, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const LIST_TRANSACTIONS: Endpoint<(), TransactionList, 0> = Endpoint::read(
     "/admin/v1/transactions",
     Access::Read,
     &[Resource::Transaction(Scope::Any), Resource::Topic(Scope::Any)],
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("transactions", "List open transactions, oldest first.");
 /// Aborts an open transaction.
-pub const ABORT_TRANSACTION: Endpoint<AbortTransactionRequest, AbortedTransaction, 0> = Endpoint::new(
+pub const ABORT_TRANSACTION: Endpoint<AbortTransactionRequest, AbortedTransaction, 0> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/transactions/abort",
     Access::Operator,
     &[Resource::Transaction(Scope::Body("transactional_id")), Resource::Topic(Scope::Any)],
+    AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort),
+    r#"{"transactional_id": "checkout-1", "dry_run": true}"#,
 )
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe("transactions", "Abort the open transaction of a transactional id, in all its partitions.");
 /// Acknowledges the transactions that recoveries may have split.
 pub const ACKNOWLEDGE_TRANSACTIONS: Endpoint<AcknowledgeTransactionsRequest, AcknowledgedTransactions, 0> =
-    Endpoint::new(
+    Endpoint::change(
         HttpMethod::Post,
         "/admin/v1/transactions/acknowledge",
         Access::Operator,
         &[Resource::Transaction(Scope::Any), Resource::Topic(Scope::Any), Resource::Group(Scope::Any)],
+        AuditAction::new("transaction.acknowledge").phrase("had its incomplete transactions acknowledged"),
+        r#"{"dry_run": true}"#,
+    )
+    .describe(
+        "transactions",
+        "Acknowledge the transactions that a recovery may have split, and release their ids.",
     );
 
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("transaction.abort").phrase("aborted").hazard(Hazard::TransactionAbort),
-    AuditAction::new("transaction.acknowledge").phrase("had its incomplete transactions acknowledged"),
-];
+pub(super) const ACTIONS: &[AuditAction] = &[ABORT_TRANSACTION.action(), ACKNOWLEDGE_TRANSACTIONS.action()];
+
+change_requests!(AbortTransactionRequest, AcknowledgeTransactionsRequest);
 
 /// `GET /admin/v1/transactions`: the transactions that are open, or decided and still without some of their markers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -4,22 +4,28 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::change_requests;
 use super::{Access, AclRule, AuditAction, Effect, Endpoint, Hazard, HttpMethod, Resource, Scope};
 
 /// Deletes the oldest records of a topic.
-pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> = Endpoint::new(
+pub const TRIM_TOPIC: Endpoint<TrimTopicRequest, TrimTopicAnswer> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/topics/{topic}/trim",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
+    AuditAction::new("records.delete")
+        .phrase("records deleted")
+        .hazard(Hazard::RecordDeletion)
+        .undo_alternative("use chronikctl topic undelete --records"),
+    r#"{"partitions": [0], "before_offset": 1200, "dry_run": true}"#,
 )
 .slow()
-.acl(AclRule::Topic(Operation::Delete));
+.acl(AclRule::Topic(Operation::Delete))
+.describe("topics", "Delete the records before an offset or a time. Check each partition for an error.");
 
-pub(super) const ACTIONS: &[AuditAction] = &[AuditAction::new("records.delete")
-    .phrase("records deleted")
-    .hazard(Hazard::RecordDeletion)
-    .undo_alternative("use chronikctl topic undelete --records")];
+pub(super) const ACTIONS: &[AuditAction] = &[TRIM_TOPIC.action()];
+
+change_requests!(TrimTopicRequest);
 
 /// `POST /admin/v1/topics/{topic}/trim`. Exactly one of `before_offset` and `before_timestamp_ms` is required.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -3,10 +3,13 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, ChangedValue, DependantList, Effect, Endpoint, HttpMethod, Resource, Scope};
+use super::endpoint::change_requests;
+use super::{
+    Access, AclRule, AuditAction, ChangedValue, DependantList, Effect, Endpoint, HttpMethod, Resource, Scope,
+};
 
 /// Undoes the change of an audit entry.
-pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
+pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/audit-entries/{id}/undo",
     Access::Operator,
@@ -17,9 +20,21 @@ pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::new(
         Resource::Acl(Scope::Any),
         Resource::Quota(Scope::Any),
     ],
+    AuditAction::new("undo"),
+    r#"{"dry_run": true, "reason": "wrong topic"}"#,
 )
 .slow()
-.acl(AclRule::Handler);
+.acl(AclRule::Handler)
+.describe(
+    "cluster",
+    "Undo an audited change of settings, ACLs, quotas or group offsets, unless a value has changed \
+     since. Records that a shorter retention deleted are restored if possible: see outcome. ACLs need the \
+     role admin. The response to such a change names its ids in the header X-Chronik-Undo.",
+);
+
+pub(super) const ACTIONS: &[AuditAction] = &[UNDO.action()];
+
+change_requests!(UndoRequest);
 
 /// The response header that lists, separated by commas, the audit entries of a change that can be undone.
 pub const UNDO_HEADER: &str = "x-chronik-undo";

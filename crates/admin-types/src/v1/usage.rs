@@ -5,26 +5,30 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{Access, AclRule, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, Endpoint, Resource, Scope};
 
 /// Returns the last write and the last read of topics.
 pub const TOPIC_USAGE: Endpoint<(), UsageList, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)])
-        .acl(AclRule::Handler);
+    Endpoint::read("/admin/v1/usage/topics", Access::Read, &[Resource::Topic(Scope::Any)])
+        .acl(AclRule::Handler)
+        .describe("topics", "Show the last write and the last read of topics.")
+        .query(&[("name", "only this topic")]);
 /// Returns the last use of users.
-pub const USER_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const USER_USAGE: Endpoint<(), UsageList, 0> = Endpoint::read(
     "/admin/v1/usage/users",
     Access::Admin,
     &[Resource::User(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.describe("users", "Show the last use of users, and of their old passwords.")
+.query(&[("name", "only this user, with its clients")]);
 /// Returns the last use of API keys.
-pub const KEY_USAGE: Endpoint<(), UsageList, 0> = Endpoint::new(
-    HttpMethod::Get,
+pub const KEY_USAGE: Endpoint<(), UsageList, 0> = Endpoint::read(
     "/admin/v1/usage/keys",
     Access::Admin,
     &[Resource::Key(Scope::Any), Resource::Client(Scope::Any)],
-);
+)
+.describe("keys", "Show the last use of API keys.")
+.query(&[("name", "only the key of this id, with its clients")]);
 
 /// The last uses of topics, users or API keys on all nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -4,40 +4,60 @@ use chronik_acl::Operation;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::endpoint::{NAME, change_requests};
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists the users that can authenticate on the Kafka port.
 pub const LIST_USERS: Endpoint<(), Users, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Any)])
-        .acl(AclRule::Cluster(Operation::Describe));
+    Endpoint::read("/admin/v1/users", Access::Admin, &[Resource::User(Scope::Any)])
+        .acl(AclRule::Cluster(Operation::Describe))
+        .describe("users", "List the users that can authenticate on the Kafka port.");
 /// Creates a user.
-pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> =
-    Endpoint::new(HttpMethod::Post, "/admin/v1/users", Access::Admin, &[Resource::User(Scope::Body("name"))])
-        .acl(AclRule::Cluster(Operation::Alter));
+pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/users",
+    Access::Admin,
+    &[Resource::User(Scope::Body("name"))],
+    AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),
+    r#"{"name": "orders-service"}"#,
+)
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("users", "Create a user; a generated password is shown only once.")
+.statuses(&[201])
+.without_plan();
 /// Changes a user's password.
-pub const SET_PASSWORD: Endpoint<SetPasswordRequest, NewPassword> = Endpoint::new(
+pub const SET_PASSWORD: Endpoint<SetPasswordRequest, NewPassword> = Endpoint::change(
     HttpMethod::Put,
     "/admin/v1/users/{user}/password",
     Access::Admin,
     &[Resource::User(Scope::Path("user"))],
+    AuditAction::new("user.password")
+        .phrase("password changed")
+        .undo_alternative("use chronikctl user password"),
+    r#"{"reason": "its laptop was lost"}"#,
 )
-.acl(AclRule::Cluster(Operation::Alter));
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("users", "Change a user's password. Connections end as soon as their password is no longer valid.")
+.query(&[NAME])
+.without_plan();
 /// Deletes a user.
-pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::new(
+pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/users/{user}",
     Access::Admin,
     &[Resource::User(Scope::Path("user"))],
-)
-.acl(AclRule::Cluster(Operation::Alter));
-
-pub(super) const ACTIONS: &[AuditAction] = &[
-    AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),
     AuditAction::new("user.delete").undo_alternative("use chronikctl user create"),
-    AuditAction::new("user.password")
-        .phrase("password changed")
-        .undo_alternative("use chronikctl user password"),
-];
+    r#"{"reason": "the service is gone"}"#,
+)
+.acl(AclRule::Cluster(Operation::Alter))
+.describe("users", "Delete a user, and end its connections.")
+.query(&[NAME])
+.without_plan();
+
+pub(super) const ACTIONS: &[AuditAction] =
+    &[CREATE_USER.action(), SET_PASSWORD.action(), DELETE_USER.action()];
+
+change_requests!(CreateUserRequest, SetPasswordRequest, DeleteUserRequest);
 
 /// `GET /admin/v1/users`. The passwords are not in it: the cluster does not know them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

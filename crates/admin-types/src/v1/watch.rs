@@ -6,16 +6,27 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::consumer::GroupSummary;
+use super::endpoint::STALE;
 use super::health::HealthReport;
 use super::node::NodeView;
 use super::partition::{PartitionView, RaftView};
-use super::{Access, AclRule, Endpoint, EventStream, HttpMethod, Resource};
+use super::{Access, AclRule, Endpoint, EventStream, Resource};
 use crate::change::OperationView;
 
 /// Streams the state of the cluster, and then its changes.
-pub const WATCH: Endpoint<(), EventStream<Snapshot>, 0> =
-    Endpoint::new(HttpMethod::Get, "/admin/v1/watch", Access::Read, &[Resource::Everything])
-        .acl(AclRule::Handler);
+pub const WATCH: Endpoint<(), EventStream<Snapshot>, 0> = Endpoint::read(
+    "/admin/v1/watch",
+    Access::Read,
+    &[Resource::Everything],
+)
+.acl(AclRule::Handler)
+.describe(
+    "cluster",
+    "Stream the full state once (event snapshot), then changes every second or, with many partitions, at \
+     least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a \
+     Past), and so is the preceding day in steps of five minutes (event day, a Past).",
+)
+.query(&[STALE]);
 
 /// `GET /admin/v1/watch` sends it first, as the server-sent event `snapshot`, and again whenever a client was
 /// too slow for the deltas. Its partitions omit the fields that grow with time alone: `max_lag_ms`,

@@ -18,14 +18,14 @@ use super::{AdminClient, AdminError, REQUEST_TIMEOUT};
 const SLOW_TIMEOUT: Duration = Duration::from_secs(30);
 /// The `POST` requests of waiting commands that name a target state or poll, so that a repetition changes nothing.
 const IDEMPOTENT_PATHS: [&str; 8] = [
-    ADD_NODE.path,
-    DRAIN_NODE.path,
-    MOVE_REPLICAS.path,
-    REBALANCE.path,
-    REMOVE_NODE.path,
-    REPLACE_NODE.path,
-    UNDRAIN_NODE.path,
-    VERIFY_LINK.path,
+    ADD_NODE.declaration.path,
+    DRAIN_NODE.declaration.path,
+    MOVE_REPLICAS.declaration.path,
+    REBALANCE.declaration.path,
+    REMOVE_NODE.declaration.path,
+    REPLACE_NODE.declaration.path,
+    UNDRAIN_NODE.declaration.path,
+    VERIFY_LINK.declaration.path,
 ];
 
 /// An endpoint with its parameters filled in.
