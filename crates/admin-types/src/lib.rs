@@ -13,6 +13,7 @@ pub use change::{
     AddNodeAnswer, AddNodeRequest, BlockedOn, CancelRequest, Membership, OperationKind, OperationState,
     OperationView, Operations, PlannedMove, RebalanceRequest, RemoveNodeRequest,
 };
+pub use chronik_error_code::ErrorCode;
 pub use chronik_util::units;
 pub use problem::{PROBLEM_JSON, Problem};
 pub use storage::{PinnedBy, StorageFile, StorageFileKind, StorageReport};

@@ -1,5 +1,6 @@
 //! Errors of the admin API: RFC 9457 problem details with a code and a hint.
 
+use chronik_error_code::ErrorCode;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -19,7 +20,8 @@ pub struct Problem {
     /// What happened to which object.
     pub detail: String,
     /// A stable code, such as `unauthorized`.
-    pub code: String,
+    #[schema(value_type = String)]
+    pub code: ErrorCode,
     /// What to do next.
     pub hint: String,
 }
@@ -32,7 +34,7 @@ impl Problem {
     /// A problem of the general kind.
     pub fn new(
         status: u16,
-        code: impl Into<String>,
+        code: ErrorCode,
         title: impl Into<String>,
         detail: impl Into<String>,
         hint: impl Into<String>,
@@ -42,7 +44,7 @@ impl Problem {
             title: title.into(),
             status,
             detail: detail.into(),
-            code: code.into(),
+            code,
             hint: hint.into(),
         }
     }

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use chronik_acl::{Operation, ResourceType, WILDCARD, Who};
+use chronik_admin_types::ErrorCode::InvalidCheck;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AclDecision, CHECK_ACLS, Role};
 use serde::Deserialize;
@@ -76,5 +77,5 @@ async fn check(
 }
 
 fn invalid(detail: &str, hint: &str) -> ApiError {
-    Problem::new(400, "invalid_check", "Bad Request", detail, hint).into()
+    Problem::new(400, InvalidCheck, "Bad Request", detail, hint).into()
 }

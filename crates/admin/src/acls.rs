@@ -131,7 +131,7 @@ async fn record_all(
 ) -> Result<(), ApiError> {
     let (response, exact) = exact::collect(change).await;
     let (response, mut exact) = (response.map_err(ApiError::from), BySubject::new(exact));
-    let result = response.as_ref().err().map_or("ok", ApiError::code);
+    let result = response.as_ref().err().map_or("ok", |error| error.code().as_str());
     for (audit, entry) in audits.into_iter().zip(acls) {
         audit.end_exact(result, exact.take(Subject::Acl { binding: entry.clone().into() }));
     }

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode::{self, InvalidRequest, MethodNotAllowed, TooManyFailures};
 use chronik_admin_types::{PROBLEM_JSON, Problem};
 use chronik_node::base::errors::ServiceError;
 
@@ -35,7 +36,7 @@ impl ApiError {
     }
 
     /// The code of the problem.
-    pub(super) fn code(&self) -> &str {
+    pub(super) fn code(&self) -> &ErrorCode {
         &self.problem.code
     }
 
@@ -46,21 +47,21 @@ impl ApiError {
         hint: impl Into<String>,
     ) -> Self {
         let title = status.canonical_reason().unwrap_or("Bad Request");
-        Problem::new(status.as_u16(), "invalid_request", title, detail, hint).into()
+        Problem::new(status.as_u16(), InvalidRequest, title, detail, hint).into()
     }
 
     /// The caller has sent too many wrong keys, and may try again after `retry_after` seconds.
     pub(super) fn too_many_failures(retry_after: u64) -> Self {
         let detail = "too many requests with a wrong key came from this address";
         let hint = format!("wait {retry_after} s, then send a valid key; valid keys are never rate-limited");
-        let problem = Problem::new(429, "too_many_failures", "Too Many Requests", detail, hint);
+        let problem = Problem::new(429, TooManyFailures, "Too Many Requests", detail, hint);
         Self { problem: Box::new(problem), allow: None, retry_after }
     }
 
     /// The route does not have the method. `allow` lists those that it has.
     pub(super) fn method_not_allowed(allow: String) -> Self {
         let (detail, hint) = ("this route does not support this method", format!("use {allow}"));
-        let problem = Problem::new(405, "method_not_allowed", "Method Not Allowed", detail, hint);
+        let problem = Problem::new(405, MethodNotAllowed, "Method Not Allowed", detail, hint);
         Self { problem: Box::new(problem), allow: Some(allow), retry_after: 1 }
     }
 }

@@ -119,7 +119,7 @@ impl Audit {
                 self.0.changes(values);
                 "ok"
             }
-            Err(error) => error.code(),
+            Err(error) => error.code().as_str(),
         };
         self.end(result);
         response
@@ -144,7 +144,7 @@ impl Audit {
         }
         // A change of several objects cannot be undone by the values of one.
         let exact = exact.pop().filter(|_| exact.is_empty());
-        self.end_exact(response.as_ref().err().map_or("ok", ApiError::code), exact);
+        self.end_exact(response.as_ref().err().map_or("ok", |error| error.code().as_str()), exact);
         response
     }
 }

@@ -13,6 +13,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode::{Forbidden, KeyUnknown, Unauthorized};
 use chronik_admin_types::v1::{Access, AclFilter, BOUND_HEADER, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_history::Recorder;
@@ -94,7 +95,7 @@ impl Authenticator {
             |refusal: &ApiError, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
         let principal = authenticated
             .map_err(|refusal| {
-                let peer = peer.filter(|_| refusal.code() == UNAUTHORIZED);
+                let peer = peer.filter(|_| *refusal.code() == Unauthorized);
                 let wait = peer.and_then(|peer| self.failures.lock().failed(peer, Instant::now()).err());
                 wait.map_or(refusal, ApiError::too_many_failures)
             })
@@ -114,7 +115,9 @@ impl Authenticator {
             note(&refusal, Some(&principal.key_id));
             let action = if right == Right::ReadRecords { READ_RECORDS } else { WRITE_RECORDS };
             let topic = topic_in_path(request).unwrap_or_default();
-            self.access_log.begin_for(Some(&principal), host, action, topic, None).fail(refusal.code());
+            self.access_log
+                .begin_for(Some(&principal), host, action, topic, None)
+                .fail(refusal.code().as_str());
             return Err(refusal);
         }
         Ok(Caller { principal, host, forwarded: forwarded.is_some(), recorder: self.recorder.clone() })
@@ -186,7 +189,7 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
     } else {
         format!("use a key with the role {needed}; an admin can create one: chronikctl key create")
     };
-    Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
+    Err(Problem::new(403, Forbidden, "Forbidden", detail, hint).into())
 }
 
 /// Whether the key or token of an open stream is still valid. If so, the stream counts as a use of the key.
@@ -222,7 +225,7 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
         let create = principal.kafka_principal.iter().fold(create, |line, it| line.option("--principal", it));
         format!("an admin can create a key with it: {create}")
     };
-    Err(Problem::new(403, "forbidden", "Forbidden", detail, hint).into())
+    Err(Problem::new(403, Forbidden, "Forbidden", detail, hint).into())
 }
 
 /// Rejects a key that may not read a topic's records but gives them another name, to which other ACLs apply.
@@ -258,7 +261,7 @@ pub(super) fn identify(
         if key.has_expired() {
             let detail = format!("the key {} has expired", key.view.id);
             let hint = "an admin can create another: chronikctl key create";
-            return Err(Problem::new(401, UNAUTHORIZED, "Unauthorized", detail, hint).into());
+            return Err(Problem::new(401, Unauthorized, "Unauthorized", detail, hint).into());
         }
         return Ok(Principal {
             key_id: key.view.id,
@@ -272,7 +275,7 @@ pub(super) fn identify(
     if matches!(first, FirstKey::Unknown) {
         return Err(Problem::new(
             503,
-            "key_unknown",
+            KeyUnknown,
             "Service Unavailable",
             "this node does not know the cluster's admin API key yet",
             "wait until it has joined the cluster, or use another node",
@@ -287,7 +290,7 @@ pub(super) fn identify(
         Ok(Principal::bootstrap())
     } else if id_of(offered).is_some() {
         let hint = "check the key, or ask an administrator for a new one";
-        Err(Problem::new(401, UNAUTHORIZED, "Unauthorized", WRONG_KEY, hint).into())
+        Err(Problem::new(401, Unauthorized, "Unauthorized", WRONG_KEY, hint).into())
     } else {
         Err(unauthorized(WRONG_KEY, first))
     }
@@ -303,11 +306,10 @@ pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"bearer ").then_some(key)
 }
 
-pub(super) const UNAUTHORIZED: &str = "unauthorized";
 const WRONG_KEY: &str = "the key is wrong, or it has been revoked";
 
 fn unauthorized(detail: &str, first: &FirstKey) -> ApiError {
-    Problem::new(401, UNAUTHORIZED, "Unauthorized", detail, key_hint(first)).into()
+    Problem::new(401, Unauthorized, "Unauthorized", detail, key_hint(first)).into()
 }
 
 /// Says where to get a valid key.

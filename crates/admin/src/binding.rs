@@ -2,6 +2,7 @@
 //!
 //! Must never: admit a bound caller where its principal's ACLs would not limit it.
 
+use chronik_admin_types::ErrorCode::{AclsNotApplied, FeatureLevelTooLow, Forbidden, InvalidRequest};
 use chronik_admin_types::Problem;
 use chronik_config::check_bindable;
 
@@ -34,12 +35,12 @@ impl BindingObstacle {
 /// Rejects a new key for this principal if it could not be used.
 pub(super) fn allow_creation(backend: &dyn AdminBackend, principal: &str) -> Result<(), ApiError> {
     check_bindable(principal).map_err(|why| {
-        Problem::new(422, "invalid_request", "Unprocessable Content", why, "name one user, as in User:team-a")
+        Problem::new(422, InvalidRequest, "Unprocessable Content", why, "name one user, as in User:team-a")
     })?;
     let Some(obstacle) = backend.binding_obstacle() else { return Ok(()) };
     let code = match obstacle {
-        BindingObstacle::NoAcls => "acls_not_applied",
-        BindingObstacle::OldNodes => "feature_level_too_low",
+        BindingObstacle::NoAcls => AclsNotApplied,
+        BindingObstacle::OldNodes => FeatureLevelTooLow,
     };
     let (cause, remedy) = obstacle.cause_and_remedy();
     Err(Problem::new(409, code, "Conflict", format!("a key cannot be bound to a principal: {cause}"), remedy)
@@ -53,5 +54,5 @@ pub(super) fn allow_use(backend: &dyn AdminBackend, principal: Option<&str>) -> 
     };
     let (cause, remedy) = obstacle.cause_and_remedy();
     let detail = format!("the caller is limited to the ACLs of {principal:?}, but {cause}");
-    Err(Problem::new(403, "forbidden", "Forbidden", detail, remedy).into())
+    Err(Problem::new(403, Forbidden, "Forbidden", detail, remedy).into())
 }

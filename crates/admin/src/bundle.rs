@@ -10,6 +10,7 @@ use axum::extract::{Path, State};
 use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::ErrorCode::{HistoryTruncated, HistoryUnavailable, Internal};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{DEBUG_BUNDLE, DebugBundle, NODE_DEBUG_BUNDLE};
 use chronik_history::{Entry, Wanted};
@@ -58,7 +59,7 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
     let metrics =
         metrics_text(refused.measured(&*backend).await, Audience::Unlimited).await.unwrap_or_else(|error| {
             let hint = "report this as a bug in Chronik";
-            problems.push(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint));
+            problems.push(Problem::new(500, Internal, "Internal Server Error", error.to_string(), hint));
             String::new()
         });
     let changes = Wanted {
@@ -80,7 +81,7 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
             "the cluster's history is unavailable, so the audit log and the events may be incomplete";
         problems.push(Problem::new(
             503,
-            "history_unavailable",
+            HistoryUnavailable,
             "History unavailable",
             detail,
             "see chronikctl health",
@@ -91,7 +92,7 @@ async fn debug_bundle(State(backend): Backend, Extension(refused): Counts) -> Js
         if let Some(until_ms) = recalled.keep_newest(ENTRIES).next_until_ms {
             let detail = format!("the bundle has only the newest {} {what}", recalled.entries.len());
             let hint = format!("for older ones, see chronikctl {command} --until {until_ms}");
-            problems.push(Problem::new(206, "history_truncated", "Partial Content", detail, hint));
+            problems.push(Problem::new(206, HistoryTruncated, "Partial Content", detail, hint));
         }
     }
     Json(DebugBundle {

@@ -8,6 +8,7 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
+use chronik_admin_types::ErrorCode::UnknownNode;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
 use chronik_kafka::ConnectionStats;
@@ -162,7 +163,7 @@ async fn list_connections(
     if let Some(id) = filter.node.filter(|id| backend.members_alive().iter().all(|(member, _)| member != id))
     {
         let detail = format!("no member of the cluster has the id {id}");
-        return Err(Problem::new(404, "unknown_node", "Not Found", detail, "see chronikctl node list").into());
+        return Err(Problem::new(404, UnknownNode, "Not Found", detail, "see chronikctl node list").into());
     }
     let mut gathered = gather::<ConnectionList>(&*backend, Call::new(&method, &uri)).await;
     let me = backend.node_id();

@@ -28,6 +28,7 @@ use axum::http::header::{CONTENT_TYPE, ETAG, RETRY_AFTER};
 use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use chronik_admin_types::ErrorCode::{self, NodeUnreachable, UnknownNode, WrongNode};
 use chronik_admin_types::Problem;
 use futures::future::{BoxFuture, join_all};
 use hyper::service::Service;
@@ -142,7 +143,7 @@ pub(super) async fn to_node(
     }
     if !backend.members_alive().iter().any(|(member, _)| *member == id) {
         let detail = format!("no member of the cluster has the id {id}");
-        return Err(Problem::new(404, "unknown_node", "Not Found", detail, hint).into());
+        return Err(Problem::new(404, UnknownNode, "Not Found", detail, hint).into());
     }
     to(backend, id, call).await.map(Some)
 }
@@ -194,25 +195,24 @@ async fn call_node(
     let caller = caller::current().filter(|caller| !caller.forwarded);
     let Some(caller) = caller else {
         return Err(unavailable(
-            "wrong_node",
+            WrongNode,
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
     let client_address = AclView::current().map(|view| view.address());
     let head =
         Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };
-    let head =
-        serde_json::to_vec(&head).map_err(|error| unavailable("node_unreachable", error.to_string()))?;
+    let head = serde_json::to_vec(&head).map_err(|error| unavailable(NodeUnreachable, error.to_string()))?;
     let response = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
         Ok(response) => response,
         Err(_) => Err(format!("it did not respond within {patience:?}")),
     };
-    response.and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string())).map_err(
-        |why| unavailable("node_unreachable", format!("node {node} must handle this request: {why}")),
-    )
+    response
+        .and_then(|bytes| serde_json::from_slice(&bytes).map_err(|error| error.to_string()))
+        .map_err(|why| unavailable(NodeUnreachable, format!("node {node} must handle this request: {why}")))
 }
 
-fn unavailable(code: &str, detail: String) -> ApiError {
+fn unavailable(code: ErrorCode, detail: String) -> ApiError {
     let hint = "try again in a moment; see chronikctl node list for which nodes are up";
     Problem::new(503, code, "Service Unavailable", detail, hint).into()
 }

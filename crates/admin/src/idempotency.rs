@@ -20,6 +20,9 @@ use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
+use chronik_admin_types::ErrorCode::{
+    self, IdempotencyKeyReused, IdempotencyKeyRunning, IdempotencyResponseWithheld,
+};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::Access;
 use parking_lot::Mutex;
@@ -199,20 +202,18 @@ async fn run(
                 kept.status.as_u16()
             );
             let hint = "read the current state instead; the request was not repeated";
-            return Err(Problem::new(409, "idempotency_response_withheld", "Conflict", detail, hint).into());
+            return Err(Problem::new(409, IdempotencyResponseWithheld, "Conflict", detail, hint).into());
         }
         KeyState::Running => {
             return Err(conflict(
-                "idempotency_key_running",
+                IdempotencyKeyRunning,
                 "the first request with this key is still in progress",
             ));
         }
         KeyState::Other => {
             let detail = "this Idempotency-Key was already used for a different request";
             let hint = "generate a new key for each request; reuse a key only with the same path and body";
-            return Err(
-                Problem::new(422, "idempotency_key_reused", "Unprocessable Content", detail, hint).into()
-            );
+            return Err(Problem::new(422, IdempotencyKeyReused, "Unprocessable Content", detail, hint).into());
         }
     }
     let mut running = Running { responses, name, response: None };
@@ -235,7 +236,7 @@ async fn read(response: Response, view: Option<ViewId>) -> KeptResponse {
     KeptResponse { status: parts.status, headers: parts.headers, body, view }
 }
 
-fn conflict(code: &str, detail: &str) -> ApiError {
+fn conflict(code: ErrorCode, detail: &str) -> ApiError {
     Problem::new(409, code, "Conflict", detail, "wait a moment, then retry to get its response").into()
 }
 

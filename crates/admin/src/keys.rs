@@ -14,6 +14,9 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::ErrorCode::{
+    BootstrapKey, InvalidRequest, LastAdminKey, SecretShownOnce, UnknownKey,
+};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     CREATE_KEY, ChangedValue, CreatedKey, KeyInfo, KeyList, KeyView, LIST_KEYS, NewKeyRequest, REVOKE_KEY,
@@ -183,7 +186,7 @@ async fn create_key(State(backend): Backend, body: Body) -> Result<Response, Api
     if request.expires_in_ms.is_some_and(|ms| !LIFETIMES_MS.contains(&ms)) {
         let detail = "the lifetime of a key must be between a second and 3,650 days";
         let hint = "omit it for a key that never expires";
-        return Err(Problem::new(422, "invalid_request", "Unprocessable Content", detail, hint).into());
+        return Err(Problem::new(422, InvalidRequest, "Unprocessable Content", detail, hint).into());
     }
     let principal = request.principal;
     if let Some(principal) = &principal {
@@ -231,7 +234,7 @@ fn shown_once(id: &str) -> Repeated {
     let hint = format!(
         "if that response was lost, revoke the key {id} and create another with a new Idempotency-Key"
     );
-    Repeated(Problem::new(409, "secret_shown_once", "Conflict", detail, hint))
+    Repeated(Problem::new(409, SecretShownOnce, "Conflict", detail, hint))
 }
 
 async fn revoke_key(
@@ -246,7 +249,7 @@ async fn revoke_key(
         let key = if id == BOOTSTRAP { first() } else { backend.key(&id).map(|key| key.view) };
         let Some(key) = key else {
             let detail = format!("there is no key {id}");
-            return Err(Problem::new(404, "unknown_key", "Not Found", detail, "see chronikctl key list"));
+            return Err(Problem::new(404, UnknownKey, "Not Found", detail, "see chronikctl key list"));
         };
         if let Some(problem) = must_stay(&*backend, &key) {
             return Err(problem);
@@ -265,7 +268,7 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
     let first = backend.first_key();
     if key.id == BOOTSTRAP && matches!(first, FirstKey::Configured(_)) {
         return refuse(
-            "bootstrap_key",
+            BootstrapKey,
             "the cluster's first key is in the configuration of its nodes",
             "set another one as CHRONIK_ADMIN_API_KEY on every node, and restart them one by one",
         );
@@ -282,7 +285,7 @@ fn must_stay(backend: &dyn AdminBackend, key: &KeyView) -> Option<Problem> {
         return None;
     }
     refuse(
-        "last_admin_key",
+        LastAdminKey,
         "this is the last key with the role admin that is not bound and never expires, and one is required to manage keys",
         "create another key with the role admin and no expiry first: chronikctl key create",
     )

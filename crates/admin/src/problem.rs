@@ -26,6 +26,7 @@ mod tests {
     use kafka_protocol::error::ResponseError;
 
     use super::*;
+    use chronik_admin_types::ErrorCode;
     use chronik_cluster::ProposalError;
     use chronik_metadata::MetadataError;
     use chronik_node::base::errors::failure;
@@ -42,8 +43,11 @@ mod tests {
             (ErrorKind::Unavailable, 503, "Unavailable now"),
             (ErrorKind::TimedOut, 504, "Timed out"),
         ] {
-            let error = ServiceError::new(kind, "code", "message", "remedy");
-            assert_eq!(problem(error.clone()), Problem::new(status, "code", title, "message", "remedy"));
+            let error = ServiceError::new(kind, ErrorCode::Busy, "message", "remedy");
+            assert_eq!(
+                problem(error.clone()),
+                Problem::new(status, ErrorCode::Busy, title, "message", "remedy")
+            );
             assert_eq!(problem(error.with_title("Title")).title, "Title");
         }
     }

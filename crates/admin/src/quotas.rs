@@ -6,6 +6,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode::UnknownQuota;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     ALTER_QUOTA, AlterQuotaRequest, DELETE_QUOTA, DeleteQuotaRequest, LIST_QUOTAS, QuotaEntity, QuotaView,
@@ -85,5 +86,5 @@ async fn delete_quota(State(backend): Backend, body: Body) -> Result<Response, A
 
 fn unknown(entity: &QuotaEntity) -> Problem {
     let detail = format!("there is no quota for {}", quota_entity_text(entity));
-    Problem::new(404, "unknown_quota", "Not Found", detail, "see chronikctl quota list")
+    Problem::new(404, UnknownQuota, "Not Found", detail, "see chronikctl quota list")
 }

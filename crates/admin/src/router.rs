@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::http::Uri;
 use axum::routing::MethodRouter;
 use axum::{Extension, Router, middleware};
+use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{Access, METRICS};
 use chronik_util::nearest;
@@ -109,5 +110,5 @@ async fn not_found(uri: Uri) -> ApiError {
     let paths = paths(&routes());
     let suggestion = nearest(&path, &paths).map(|path| format!("did you mean {path}? ")).unwrap_or_default();
     let hint = format!("{suggestion}the routes are {}", paths.join(", "));
-    ApiError::from(Problem::new(404, "not_found", "Not Found", format!("there is nothing at {path}"), hint))
+    ApiError::from(Problem::new(404, NotFound, "Not Found", format!("there is nothing at {path}"), hint))
 }

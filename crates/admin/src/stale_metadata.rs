@@ -7,6 +7,7 @@ use axum::extract::{Request, State};
 use axum::http::{StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode::StaleMetadata;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{Resource, Scope};
 
@@ -36,5 +37,5 @@ pub(super) async fn confirm(State(backend): Backend, request: Request, next: Nex
     }
     let detail = "this node does not know the object, and cannot confirm that its metadata is current";
     let hint = "retry, or use another node; see chronikctl health";
-    ApiError::from(Problem::new(503, "stale_metadata", "Service Unavailable", detail, hint)).into_response()
+    ApiError::from(Problem::new(503, StaleMetadata, "Service Unavailable", detail, hint)).into_response()
 }

@@ -14,6 +14,7 @@ use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use axum::{Extension, Json, Router};
+use chronik_admin_types::ErrorCode::Starting;
 use chronik_admin_types::v1::{HEALTH_REPORT, NODE_HEALTH};
 use chronik_admin_types::{Health, Problem, Reason};
 use chronik_status::views::starting::{Start, diagnose};
@@ -25,8 +26,6 @@ use super::rejected_requests::{Counts, RejectedRequests};
 use super::stale_metadata::accepts_stale;
 use super::tokens::offered_token;
 use super::{FirstKey, Readiness, StoredKey};
-
-const STARTING: &str = "starting";
 
 /// A node that does not serve yet. All methods return at once.
 pub trait StartingNode: Send + Sync + 'static {
@@ -52,7 +51,8 @@ pub(super) fn router(node: Arc<dyn StartingNode>, readiness: Readiness) -> Route
 }
 
 async fn health(State(node): Node) -> (StatusCode, Json<Health>) {
-    let reasons = vec![Reason { code: STARTING.into(), message: node.start().stage.summary(node.node_id()) }];
+    let reasons =
+        vec![Reason { code: Starting.to_string(), message: node.start().stage.summary(node.node_id()) }];
     (StatusCode::SERVICE_UNAVAILABLE, Json(Health { healthy: false, node_id: node.node_id(), reasons }))
 }
 
@@ -79,5 +79,5 @@ async fn other_route(State(node): Node, Extension(rejected): Counts, request: Re
 }
 
 fn unavailable(detail: String, hint: &str) -> Response {
-    ApiError::from(Problem::new(503, STARTING, "Service Unavailable", detail, hint)).into_response()
+    ApiError::from(Problem::new(503, Starting, "Service Unavailable", detail, hint)).into_response()
 }

@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::ErrorCode::Internal;
 use chronik_admin_types::v1::{MEMBERS, METRICS, NODE_HEALTH, STATUS, STORAGE};
 use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
 
@@ -71,7 +72,7 @@ async fn metrics(
     };
     let broken = |error: &dyn std::error::Error| {
         let hint = "report this as a bug in Chronik";
-        ApiError::from(Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint))
+        ApiError::from(Problem::new(500, Internal, "Internal Server Error", error.to_string(), hint))
     };
     let text = metrics_text(rejected.measured(&*backend).await, audience).await.map_err(|e| broken(&e))?;
     Ok(([(CONTENT_TYPE, OPENMETRICS)], text).into_response())

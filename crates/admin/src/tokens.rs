@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use axum::http::HeaderMap;
+use chronik_admin_types::ErrorCode::{Forbidden, TokenKeysUnknown, Unauthorized};
 use chronik_admin_types::v1::SUBJECT_PREFIX;
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_config::{Denial, Person};
@@ -12,7 +13,7 @@ use chronik_util::now_ms;
 use futures::future::BoxFuture;
 
 use super::AdminBackend;
-use super::auth::{UNAUTHORIZED, offered};
+use super::auth::offered;
 use super::caller::Principal;
 
 /// Why a token opens nothing.
@@ -56,7 +57,7 @@ pub(super) async fn identify_holder(backend: &dyn AdminBackend, token: &str) -> 
 }
 
 fn problem(error: TokenError) -> Problem {
-    let unauthorized = |detail: String, hint| Problem::new(401, UNAUTHORIZED, "Unauthorized", detail, hint);
+    let unauthorized = |detail: String, hint| Problem::new(401, Unauthorized, "Unauthorized", detail, hint);
     match error {
         TokenError::NotConfigured => unauthorized(
             "this node accepts no tokens".into(),
@@ -64,7 +65,7 @@ fn problem(error: TokenError) -> Problem {
         ),
         TokenError::KeysUnavailable => Problem::new(
             503,
-            "token_keys_unknown",
+            TokenKeysUnknown,
             "Service Unavailable",
             "this node has not obtained the provider's key that signed the token",
             "try again in a few seconds, or use an API key; the node's log reports if the provider is unreachable",
@@ -74,7 +75,7 @@ fn problem(error: TokenError) -> Problem {
             "get a new one for the issuer and audience in the node's [oidc]: chronikctl context login",
         ),
         TokenError::Denied(denial) => {
-            Problem::new(403, "forbidden", "Forbidden", denial.to_string(), denial.remedy())
+            Problem::new(403, Forbidden, "Forbidden", denial.to_string(), denial.remedy())
         }
     }
 }

@@ -9,6 +9,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::{Extension, Json};
+use chronik_admin_types::ErrorCode::{SecretShownOnce, UnknownUser, UserExists};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, LIST_USERS, NewPassword, SET_PASSWORD,
@@ -75,7 +76,7 @@ async fn create_user(State(backend): Backend, body: Body) -> Result<Response, Ap
             let hint = "choose another name, or change the password: chronikctl user password";
             return Err(Problem::new(
                 409,
-                "user_exists",
+                UserExists,
                 "Conflict",
                 format!("user {name} already exists"),
                 hint,
@@ -127,7 +128,7 @@ fn shown_once(name: &str) -> Repeated {
     let command = chronik_util::CommandLine::new("chronikctl user password").operand(name);
     let hint =
         format!("if that response was lost, set another password with a new Idempotency-Key: {command}");
-    Repeated(Problem::new(409, "secret_shown_once", "Conflict", detail, hint))
+    Repeated(Problem::new(409, SecretShownOnce, "Conflict", detail, hint))
 }
 
 fn is_known(store: &(impl UserStore + ?Sized), name: &str) -> bool {
@@ -136,7 +137,7 @@ fn is_known(store: &(impl UserStore + ?Sized), name: &str) -> bool {
 
 fn unknown(name: &str) -> Problem {
     let hint = "see chronikctl user list";
-    Problem::new(404, "unknown_user", "Not Found", format!("there is no user {name}"), hint)
+    Problem::new(404, UnknownUser, "Not Found", format!("there is no user {name}"), hint)
 }
 
 async fn set_password(

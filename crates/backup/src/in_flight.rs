@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use chronik_admin_types::ErrorCode::{ArchiveUnavailable, RestoreRunning};
 use chronik_archive::shared_task::{SharedTask, begin};
 use chronik_node::base::errors::{ServiceError, unavailable};
 
@@ -38,7 +39,7 @@ impl<Q: PartialEq, A: Clone + Send + Sync + 'static> InFlight<Q, A> {
                 _ => {
                     let stopped = || {
                         unavailable(
-                            "archive_unavailable",
+                            ArchiveUnavailable,
                             "the node is stopping",
                             "send the request to another node",
                         )
@@ -49,7 +50,7 @@ impl<Q: PartialEq, A: Clone + Send + Sync + 'static> InFlight<Q, A> {
         };
         tokio::time::timeout(RESPONSE_TIMEOUT, running).await.unwrap_or_else(|_| {
             let hint = "repeat the same request: it waits for the result and does not start a second search";
-            Err(unavailable("restore_running", "the archive is still being searched", hint))
+            Err(unavailable(RestoreRunning, "the archive is still being searched", hint))
         })
     }
 }

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::ArchiveUnavailable;
 use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification, MetadataVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
@@ -106,7 +107,7 @@ impl Archive {
         if let Some(source) = image.timelines().source(topic.id, partition) {
             let detail = format!("topic {} is still being copied from timeline {}", topic.name, source.name);
             return Err(unavailable(
-                "archive_unavailable",
+                ArchiveUnavailable,
                 detail,
                 "try again when chronikctl backup status shows no lag",
             ));

@@ -266,11 +266,11 @@ mod tests {
     #[test]
     fn what_somebody_could_not_read_does_not_come_into_the_log() {
         let state = state(2);
-        let code = |command: &str| state.check(command.as_bytes()).map_err(|e| e.code());
-        assert_eq!(code(r#"{"type": "of_the_future"}"#), Err("invalid_request"));
+        let code = |command: &str| state.check(command.as_bytes()).map_err(|e| e.code().to_string());
+        assert_eq!(code(r#"{"type": "of_the_future"}"#), Err("invalid_request".into()));
         let new = r#"{"type": "alter_topic_config", "topic": "00000000-0000-0000-0000-000000000007",
             "changes": {"message.timestamp.after.max.ms": "1"}}"#;
-        assert_eq!(code(new), Err("feature_level_too_low"));
+        assert_eq!(code(new), Err("feature_level_too_low".into()));
         apply(&state, 3, r#"{"type": "raise_level", "level": 2}"#);
         assert_eq!(code(new), Ok(()));
         assert!(state.has_reached(3) && !state.has_reached(4));

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::NotLinked;
 use chronik_admin_types::v1::{CompareLinkRequest, LinkComparison, LinkProgress};
 use chronik_link::inventory::{log_start_difference, missing_topics, topic_difference};
 use chronik_link::shown;
@@ -73,7 +74,7 @@ impl Links {
             let Some((_, source_id, ends)) = origin(&image, topic).filter(|(own, ..)| own.id == link.id)
             else {
                 let message = format!("topic '{name}' does not belong to link {}", link.name);
-                return Err(conflict("not_linked", message, "see chronikctl link describe"));
+                return Err(conflict(NotLinked, message, "see chronikctl link describe"));
             };
             // Partitions that were added after the promotion are no copies.
             let mut copy = Topic::clone(topic);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::SourceUnavailable;
 use chronik_link::source::{Source, Topology};
 use chronik_link::views::Round;
 use chronik_link::{selection, shown};
@@ -60,7 +61,7 @@ impl Links {
         }
         let unknown = |cause: String| {
             let message = format!("it is unknown whether the source protects its topics: {}", shown(cause));
-            invalid("source_unavailable", message, "see the source's log")
+            invalid(SourceUnavailable, message, "see the source's log")
         };
         let has_login = self.has_login(link).await.map_err(unknown)?;
         let response = timeout(TIMEOUT, source.protection(has_login)).await;

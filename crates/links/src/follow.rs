@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Binding, Permission};
+use chronik_admin_types::ErrorCode::NodeUnavailable;
 use chronik_admin_types::v1::AuditEntry;
 use chronik_archive::access::audited;
 use chronik_cluster::now_ms;
@@ -286,7 +287,7 @@ impl Links {
             let message = format!("node {node} did not report its consumer groups");
             return Err(ServiceError::new(
                 ErrorKind::Unavailable,
-                "node_unavailable",
+                NodeUnavailable,
                 message,
                 "see chronikctl health",
             ));
@@ -328,7 +329,7 @@ impl Links {
         for note in notes {
             match &result {
                 Ok(()) => note.end("ok"),
-                Err(error) if error.kind == ErrorKind::TimedOut => note.end(error.code),
+                Err(error) if error.kind == ErrorKind::TimedOut => note.end(error.code.as_str()),
                 // The next round tries again, and health reports the error.
                 Err(_) => drop(note.withdraw()),
             }

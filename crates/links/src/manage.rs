@@ -5,6 +5,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{
+    InvalidRequest, LinkExists, NoArchive, SourceUnavailable, Standby, UnknownLink,
+};
 use chronik_admin_types::v1::{Hazard, LinkAnswer, LinkConnection, NewLinkRequest, UpdateLinkRequest};
 use chronik_config::settings::LINK_CREDENTIALS_FILE;
 use chronik_history::destructive;
@@ -32,12 +35,12 @@ pub fn link_named(image: &MetadataImage, name: &str) -> Result<Arc<Link>, Servic
     image.link_named(name).cloned().ok_or_else(|| {
         let names: Vec<&str> = image.links().map(|link| link.name.as_str()).collect();
         let message = format!("link '{}' does not exist", shortened(name));
-        unknown("unknown_link", message, nearest(name, &names), "chronikctl link list")
+        unknown(UnknownLink, message, nearest(name, &names), "chronikctl link list")
     })
 }
 
 fn bad(message: impl Into<String>) -> ServiceError {
-    invalid("invalid_request", message, "see chronikctl link create --help")
+    invalid(InvalidRequest, message, "see chronikctl link create --help")
 }
 
 fn is_name_character(character: char) -> bool {
@@ -53,7 +56,7 @@ fn check_name(name: &str) -> Result<(), ServiceError> {
     }
     let remedy =
         format!("use up to {MAX_NAME} letters, digits, '.', '_' and '-', and begin with a letter or a digit");
-    Err(invalid("invalid_request", format!("'{}' is not a valid name for a link", shown(name)), remedy))
+    Err(invalid(InvalidRequest, format!("'{}' is not a valid name for a link", shown(name)), remedy))
 }
 
 fn connection(LinkConnection { bootstrap, tls, sasl }: LinkConnection) -> Result<Connection, ServiceError> {
@@ -89,7 +92,7 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
         let remedy =
             "write a topic's name, in which * stands for any text; regular expressions are not supported";
         return Err(invalid(
-            "invalid_request",
+            InvalidRequest,
             format!("'{}' is not a pattern of topics", shown(wrong)),
             remedy,
         ));
@@ -129,11 +132,11 @@ impl Links {
         check_options(&link.options, image.brokers().len())?;
         if image.link_named(&link.name).is_some() {
             let remedy = "change it with chronikctl link alter, or choose another name";
-            return Err(conflict("link_exists", format!("link '{}' already exists", link.name), remedy));
+            return Err(conflict(LinkExists, format!("link '{}' already exists", link.name), remedy));
         }
         if image.following().is_some() {
             return Err(conflict(
-                "standby",
+                Standby,
                 "a standby cannot have links",
                 "create the link on the primary cluster",
             ));
@@ -142,7 +145,7 @@ impl Links {
         let (source, topology) = self.probe(&link).await?;
         if topology.cluster.is_some() && topology.cluster.as_deref() == image.cluster_id() {
             return Err(invalid(
-                "invalid_request",
+                InvalidRequest,
                 "the source is this cluster",
                 "name the brokers of the other cluster",
             ));
@@ -157,7 +160,7 @@ impl Links {
                 Ok(Err(error)) if error.is_refusal => {}
                 _ => {
                     return Err(invalid(
-                        "source_unavailable",
+                        SourceUnavailable,
                         "the source did not list its ACLs",
                         "try again, or give --no-acls",
                     ));
@@ -260,7 +263,7 @@ impl Links {
                 self.context.id(),
                 shortened(&name)
             );
-            invalid("invalid_request", shown(message), "check the link_credentials_file of every node")
+            invalid(InvalidRequest, shown(message), "check the link_credentials_file of every node")
         };
         let brokers: Vec<_> = connection.bootstrap.iter().map(ToString::to_string).collect();
         let (tls, has_sasl) =
@@ -278,7 +281,7 @@ impl Links {
         }
         if bytes > 0 && self.context.config.object_store.is_none() {
             let remedy = "configure object_store on all nodes, or give no local retention";
-            return Err(conflict("no_archive", "tiered copies need an object store", remedy));
+            return Err(conflict(NoArchive, "tiered copies need an object store", remedy));
         }
         Ok((bytes > 0).then_some(bytes))
     }
@@ -301,7 +304,7 @@ impl Links {
             ),
         };
         Err(invalid(
-            "source_unavailable",
+            SourceUnavailable,
             format!("node {} cannot read the source: {message}", self.context.id()),
             remedy,
         ))

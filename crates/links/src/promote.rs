@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, NotLinked};
 use chronik_admin_types::v1::{LinkProgress, PromoteLinkedRequest, PromotionReport, Role};
 use chronik_metadata::link::LinkChange;
 use chronik_metadata::{MetadataImage, Topic};
@@ -53,7 +54,7 @@ fn select(image: &MetadataImage, request: &PromoteLinkedRequest) -> Result<Vec<A
             image.links().any(|link| link.promoted.get(name).is_some_and(|promoted| promoted.id == id));
         if image.linked(&id).is_none() && !is_promoted {
             let message = format!("topic '{name}' is not a linked topic, and already accepts writes");
-            return Err(conflict("not_linked", message, "see chronikctl link describe"));
+            return Err(conflict(NotLinked, message, "see chronikctl link describe"));
         }
         ids.insert(id);
     }
@@ -66,7 +67,7 @@ fn select(image: &MetadataImage, request: &PromoteLinkedRequest) -> Result<Vec<A
     topics.sort_by(|one, other| one.name.cmp(&other.name));
     if topics.is_empty() {
         return Err(invalid(
-            "invalid_request",
+            InvalidRequest,
             "there is no topic to promote",
             "name topics, or a link that has some",
         ));
@@ -124,11 +125,7 @@ impl Links {
     ) -> Result<Examination, ServiceError> {
         if request.idle_ms.is_some_and(|idle_ms| idle_ms > MAX_IDLE_MS) {
             let message = format!("the idle time may be at most {MAX_IDLE_MS} ms");
-            return Err(invalid(
-                "invalid_request",
-                message,
-                "wait before you promote, or give a shorter time",
-            ));
+            return Err(invalid(InvalidRequest, message, "wait before you promote, or give a shorter time"));
         }
         let idle = request.idle_ms.map_or(IDLE, Duration::from_millis);
         let purpose = match (request.dry_run, request.force) {
@@ -168,7 +165,7 @@ impl Links {
                     topic.partitions.iter().map(|partition| evidence.ends.get(&partition.group).copied());
                 ends.push(each.collect::<Option<_>>().map(|ends| (topic.id, ends)).ok_or_else(|| {
                     let message = format!("a partition of topic '{}' has no leader", topic.name);
-                    unavailable("leaderless", message, "see chronikctl health")
+                    unavailable(Leaderless, message, "see chronikctl health")
                 }));
             }
             blockers.extend(evidence.blockers);

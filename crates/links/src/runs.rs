@@ -12,6 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use uuid::Uuid;
 
+use chronik_admin_types::ErrorCode::CheckFailed;
 use chronik_node::base::errors::{ServiceError, unavailable};
 
 /// How long a request waits, and how long a run waits for the next request.
@@ -60,7 +61,7 @@ impl<S: PartialEq + Send + 'static, P: Clone + Default + Send + 'static, T: Send
         subject: S,
         begin: impl FnOnce(Gauge<P>) -> F,
     ) -> Result<Polled<P, T>, ServiceError> {
-        let failed = |message: String| unavailable("check_failed", message, "try again in 30 seconds");
+        let failed = |message: String| unavailable(CheckFailed, message, "try again in 30 seconds");
         let known = self.waiting.lock().remove(&id).filter(|run| run.subject == subject);
         let mut run = if let Some(run) = known {
             run

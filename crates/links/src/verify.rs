@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{NotLinked, VerificationFailed, VerificationIncomplete};
 use chronik_admin_types::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
 use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_cluster::now_ms;
@@ -113,7 +114,7 @@ impl Links {
         let group = partition_named(&image, topic, partition)?.group;
         if origin(&image, topic_named(&image, topic)?).is_none() {
             let message = format!("topic '{topic}' has no link, so there is no source to compare it with");
-            return Err(conflict("not_linked", message, "see chronikctl link list"));
+            return Err(conflict(NotLinked, message, "see chronikctl link list"));
         }
         let cause = match self.context.caller.call_leader(group, LinkCall::Verify(group, run), TIMEOUTS).await
         {
@@ -123,7 +124,7 @@ impl Links {
             Err(error) => error.to_string(),
         };
         let message = format!("{topic}-{partition} cannot be compared: {cause}");
-        Err(unavailable("verification_failed", message, "see chronikctl health, and try again"))
+        Err(unavailable(VerificationFailed, message, "see chronikctl health, and try again"))
     }
 
     /// Like [`Self::verify`], but a result without differences covers all records that the source has. The error
@@ -137,12 +138,12 @@ impl Links {
             Ok(result) if result.done && result.differing_records == 0 => {
                 self.check_complete(&result).await.map(|()| result)
             }
-            Err(error) if error.code == "verification_failed" => Err(error.message),
+            Err(error) if error.code == VerificationFailed => Err(error.message),
             other => return other,
         };
         checked.map_err(|cause| {
             let remedy = "see chronikctl link describe; a current chronikctl lists all that is not compared";
-            conflict("verification_incomplete", format!("not everything could be compared: {cause}"), remedy)
+            conflict(VerificationIncomplete, format!("not everything could be compared: {cause}"), remedy)
         })
     }
 

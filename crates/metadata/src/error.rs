@@ -1,6 +1,7 @@
 //! The reasons why a command is rejected. They are part of a command's result, so they are data: the same on
 //! every broker, and sent from the leader to the proposer.
 
+use chronik_error_code::ErrorCode;
 use chronik_util::{HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -319,39 +320,39 @@ pub enum MetadataError {
 
 impl MetadataError {
     /// Returns the stable name of this kind of error.
-    pub fn code(&self) -> &'static str {
+    pub fn code(&self) -> ErrorCode {
         match self {
-            Self::TopicExists { .. } => "topic_exists",
-            Self::TopicIdTaken { .. } => "topic_id_taken",
-            Self::InvalidTopicName { .. } => "invalid_topic_name",
-            Self::UnknownTopic { .. } | Self::UnknownTopicName { .. } => "unknown_topic",
-            Self::InvalidPartitions { .. } => "invalid_partitions",
-            Self::InvalidReplicationFactor { .. } => "invalid_replication_factor",
-            Self::InvalidReplicaAssignment { .. } => "invalid_replica_assignment",
-            Self::InvalidConfig(_) => "invalid_config",
-            Self::KeyExists { .. } => "key_exists",
-            Self::LimitReached { .. } => "limit_reached",
-            Self::BrokerIdTaken { .. } => "node_id_taken",
-            Self::NotInvited { .. } => "not_invited",
-            Self::DirectoryRetired { .. } => "directory_retired",
-            Self::DirectoryNeeded { .. } => "directory_needed",
-            Self::StaleRenewal { .. } => "stale_renewal",
-            Self::UnknownBroker { .. } => "unknown_node",
-            Self::BrokerExists { .. } => "node_exists",
-            Self::AddressTaken { .. } => "address_taken",
-            Self::BrokerInUse { .. } => "broker_in_use",
-            Self::BrokerNotDraining { .. } => "node_not_being_removed",
-            Self::LastBroker { .. } | Self::TooFewBrokers { .. } => "too_few_nodes",
-            Self::OperationRunning { .. } => "operation_running",
-            Self::UnknownOperation { .. } => "unknown_operation",
-            Self::StaleMove { .. } => "stale_move",
-            Self::StalePassword { .. } => "stale_password",
-            Self::ChangedSince { .. } => "changed_since",
-            Self::MajorityLeft { .. } => "majority_left",
-            Self::LevelTooLow { .. } => "feature_level_too_low",
-            Self::LevelUnknown { .. } | Self::BrokerLacksLevel { .. } => "feature_level_unknown",
-            Self::InternalTopic { .. } | Self::InternalTopicSetting { .. } => "internal_topic",
-            Self::InvalidRequest { .. } => "invalid_request",
+            Self::TopicExists { .. } => ErrorCode::TopicExists,
+            Self::TopicIdTaken { .. } => ErrorCode::TopicIdTaken,
+            Self::InvalidTopicName { .. } => ErrorCode::InvalidTopicName,
+            Self::UnknownTopic { .. } | Self::UnknownTopicName { .. } => ErrorCode::UnknownTopic,
+            Self::InvalidPartitions { .. } => ErrorCode::InvalidPartitions,
+            Self::InvalidReplicationFactor { .. } => ErrorCode::InvalidReplicationFactor,
+            Self::InvalidReplicaAssignment { .. } => ErrorCode::InvalidReplicaAssignment,
+            Self::InvalidConfig(_) => ErrorCode::InvalidConfig,
+            Self::KeyExists { .. } => ErrorCode::KeyExists,
+            Self::LimitReached { .. } => ErrorCode::LimitReached,
+            Self::BrokerIdTaken { .. } => ErrorCode::NodeIdTaken,
+            Self::NotInvited { .. } => ErrorCode::NotInvited,
+            Self::DirectoryRetired { .. } => ErrorCode::DirectoryRetired,
+            Self::DirectoryNeeded { .. } => ErrorCode::DirectoryNeeded,
+            Self::StaleRenewal { .. } => ErrorCode::StaleRenewal,
+            Self::UnknownBroker { .. } => ErrorCode::UnknownNode,
+            Self::BrokerExists { .. } => ErrorCode::NodeExists,
+            Self::AddressTaken { .. } => ErrorCode::AddressTaken,
+            Self::BrokerInUse { .. } => ErrorCode::BrokerInUse,
+            Self::BrokerNotDraining { .. } => ErrorCode::NodeNotBeingRemoved,
+            Self::LastBroker { .. } | Self::TooFewBrokers { .. } => ErrorCode::TooFewNodes,
+            Self::OperationRunning { .. } => ErrorCode::OperationRunning,
+            Self::UnknownOperation { .. } => ErrorCode::UnknownOperation,
+            Self::StaleMove { .. } => ErrorCode::StaleMove,
+            Self::StalePassword { .. } => ErrorCode::StalePassword,
+            Self::ChangedSince { .. } => ErrorCode::ChangedSince,
+            Self::MajorityLeft { .. } => ErrorCode::MajorityLeft,
+            Self::LevelTooLow { .. } => ErrorCode::FeatureLevelTooLow,
+            Self::LevelUnknown { .. } | Self::BrokerLacksLevel { .. } => ErrorCode::FeatureLevelUnknown,
+            Self::InternalTopic { .. } | Self::InternalTopicSetting { .. } => ErrorCode::InternalTopic,
+            Self::InvalidRequest { .. } => ErrorCode::InvalidRequest,
         }
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, LinkPaused, NotAtSource, NotPromoted};
 use chronik_admin_types::v1::{DeleteTopicRequest, ReattachRequest, ReattachedTopic, Reattachment};
 use chronik_link::source::{Source, Topology, Which};
 use chronik_link::{selection, shown};
@@ -66,18 +67,18 @@ fn select(
         request.topics.iter().chain(link.promoted.keys().filter(|_| request.all)).collect();
     if names.is_empty() {
         let remedy = "name topics that the link has promoted; chronikctl link describe lists them";
-        return Err(invalid("invalid_request", "there is no topic to reattach", remedy));
+        return Err(invalid(InvalidRequest, "there is no topic to reattach", remedy));
     }
     for name in &names {
         let promoted = link.promoted.get(*name);
         if promoted.is_none_or(|promoted| image.topic(name).is_some_and(|own| own.id != promoted.id)) {
             let message = format!("topic '{}' was not promoted from link '{}'", shortened(name), link.name);
-            return Err(conflict("not_promoted", message, "see chronikctl link describe"));
+            return Err(conflict(NotPromoted, message, "see chronikctl link describe"));
         }
     }
     if link.is_paused {
         let message = format!("link '{}' is paused, so it would not copy the topics again", link.name);
-        return Err(conflict("link_paused", message, "run chronikctl link resume first"));
+        return Err(conflict(LinkPaused, message, "run chronikctl link resume first"));
     }
     Ok(names.into_iter().cloned().collect())
 }
@@ -98,11 +99,7 @@ fn check_copied_again(
     let new = BTreeSet::from_iter(new);
     names.iter().find(|name| !new.contains(*name)).map_or(Ok(()), |name| {
         let message = format!("the source does not list topic '{name}', or the link no longer selects it");
-        Err(conflict(
-            "not_at_source",
-            message,
-            "check the source and the link's patterns; nothing was deleted",
-        ))
+        Err(conflict(NotAtSource, message, "check the source and the link's patterns; nothing was deleted"))
     })
 }
 
@@ -114,7 +111,7 @@ async fn source_offsets(
 ) -> Result<SourceOffsets, ServiceError> {
     let unreadable = |name: &str, partition: i32, error: String| {
         let message = shown(format_args!("{name}-{partition} cannot be copied again: {error}"));
-        conflict("not_at_source", message, "check the source; nothing was deleted")
+        conflict(NotAtSource, message, "check the source; nothing was deleted")
     };
     let mut places = Vec::new();
     for (name, promoted) in names.iter().filter_map(|name| link.promoted.get_key_value(name)) {
@@ -149,7 +146,7 @@ async fn preview(
     let losses = changes.losses(topic, Removal::All).await;
     if let Some(partition) = losses.unknown.first() {
         let message = format!("the leader of {name}-{partition} did not report what would be discarded");
-        return Err(unavailable("leaderless", message, "see chronikctl health"));
+        return Err(unavailable(Leaderless, message, "see chronikctl health"));
     }
     for loss in losses.known {
         let copied_end = promoted.ends.get(loss.partition as usize).copied().unwrap_or(0);

@@ -1,5 +1,6 @@
 //! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
+use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     ClientActivity, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
     TransferLeaderRequest, USER_USAGE,
@@ -147,7 +148,7 @@ async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<Clien
     query.extend(topic.map(|topic| ("topic", topic.to_owned())));
     client.fetch(&LIST_CLIENTS, [], &query).await.map(ClientActivity::by_application).map_err(|error| {
         match error {
-            AdminError::Refused { url, problem } if problem.code == "not_found" => {
+            AdminError::Refused { url, problem } if problem.code == NotFound => {
                 format!("The node at {url} is too old to measure clients; upgrade it.")
             }
             error => error.to_string(),

@@ -4,9 +4,6 @@ use chronik_acl::Operation;
 
 use super::{Right, Role};
 
-/// The code of the problem that a caller gets if the ACLs of its Kafka principal do not allow a request.
-pub const ACL_DENIED: &str = "acl_denied";
-
 /// The response header whose presence shows that the caller is bound to a Kafka principal, so that lists may be partial.
 pub const BOUND_HEADER: &str = "x-chronik-bound";
 

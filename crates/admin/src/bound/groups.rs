@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Operation, ResourceType};
+use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
     ChangedValue, GroupInfo, GroupSummary, RedeliverLettersRequest, partition_named,
 };
@@ -93,7 +94,7 @@ pub(crate) async fn require_topics(
     }
     let group = match backend.describe_group(group.to_owned()).await {
         // The change reports this with its own remedy.
-        Err(problem) if problem.code == "unknown_group" => return Ok(()),
+        Err(problem) if problem.code == UnknownGroup => return Ok(()),
         described => described?,
     };
     let assigned = group.members_detail.iter().flat_map(|member| &member.assignment);

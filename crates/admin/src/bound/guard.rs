@@ -78,6 +78,6 @@ fn audit_record_access(parts: &Parts, topic: &str, denial: &ServiceError) {
         _ => return,
     };
     if let Some(records) = parts.extensions.get::<Arc<RecordRequests>>() {
-        records.log.begin(action, topic, None).fail(denial.code);
+        records.log.begin(action, topic, None).fail(denial.code.as_str());
     }
 }

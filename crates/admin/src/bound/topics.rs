@@ -2,6 +2,7 @@
 
 use chronik_acl::Operation::{Alter, AlterConfigs, Create, Delete, Describe, Read};
 use chronik_acl::ResourceType::Topic;
+use chronik_admin_types::ErrorCode::UnknownTopic;
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AlterTopicRequest, UndeleteTopicRequest};
 use uuid::Uuid;
@@ -54,7 +55,7 @@ pub(crate) async fn require_undeletion(
         let Some(found) = found.filter(|it| view.sees_topic(&it.topic)) else {
             let detail = format!("there is no deleted topic '{name_or_id}' to undelete");
             let hint = "see chronikctl topic list --deleted";
-            return Err(Problem::new(404, "unknown_topic", "Not found", detail, hint).into());
+            return Err(Problem::new(404, UnknownTopic, "Not found", detail, hint).into());
         };
         topic.clone_from(&found.topic);
     }
@@ -77,5 +78,5 @@ pub(crate) async fn without_collision(backend: &dyn AdminBackend, name: &str, er
         return error;
     }
     let detail = format!("the name '{name}' is not available: '.' and '_' look the same in metric names");
-    Problem::new(422, error.code(), "Unprocessable", detail, "choose another name").into()
+    Problem::new(422, error.code().clone(), "Unprocessable", detail, "choose another name").into()
 }

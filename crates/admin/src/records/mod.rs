@@ -17,6 +17,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use bytes::Bytes;
+use chronik_admin_types::ErrorCode::{Busy, TimedOut};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     self, MAX_WRITE_BODY, NEW_PRODUCER, ProducerInfo, ProducerRequest, RECORD_OFFSETS, ReadRecordsRequest,
@@ -145,7 +146,7 @@ async fn record_offsets(
     body: Body,
 ) -> Result<Json<RecordOffsets>, ApiError> {
     allow_topic(&*backend, &principal, &topic)
-        .inspect_err(|error| shared.log.begin(READ_RECORDS, &topic, None).fail(error.code()))?;
+        .inspect_err(|error| shared.log.begin(READ_RECORDS, &topic, None).fail(error.code().as_str()))?;
     Ok(Json(backend.record_offsets(topic, read(body).await?).await?))
 }
 
@@ -169,7 +170,7 @@ async fn read_records(
     let (page, permit) = match page.await {
         Ok(page) => page,
         Err(error) => {
-            access.fail(error.code());
+            access.fail(error.code().as_str());
             return Err(error);
         }
     };
@@ -201,7 +202,7 @@ async fn new_producer(
     let dry_run = request.dry_run;
     let producer = backend.new_producer(topic.clone(), request).await;
     if let (Err(problem), false) = (&producer, dry_run) {
-        shared.log.begin(WRITE_RECORDS, &topic, None).fail(&problem.code);
+        shared.log.begin(WRITE_RECORDS, &topic, None).fail(problem.code.as_str());
     }
     Ok(Json(producer?))
 }
@@ -225,12 +226,12 @@ async fn write_records(
     let request = blocking::run(move || parse::<WriteRecordsRequest>(&bytes)).await.ok_or_else(busy)??;
     let access = shared.log.begin(WRITE_RECORDS, &topic, request.reason.as_deref());
     let written = backend.write_records(topic.clone(), request).await;
-    if written.as_ref().err().is_none_or(|problem| problem.code == "timed_out") {
+    if written.as_ref().err().is_none_or(|problem| problem.code == TimedOut) {
         note_caller(&*backend, &topic, Use::Write);
     }
     match &written {
         Ok(written) => access.succeed(written.partition, written.offset..written.end_offset),
-        Err(problem) => access.fail(&problem.code),
+        Err(problem) => access.fail(problem.code.as_str()),
     }
     Ok(Json(written?))
 }
@@ -242,5 +243,5 @@ async fn acquire(limit: &Arc<Semaphore>, amount: usize) -> Result<OwnedSemaphore
 
 fn busy() -> ApiError {
     let detail = "this node is serving too many requests for records";
-    Problem::new(503, "busy", "Service Unavailable", detail, "try again in a moment").into()
+    Problem::new(503, Busy, "Service Unavailable", detail, "try again in a moment").into()
 }

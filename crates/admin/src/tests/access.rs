@@ -223,7 +223,7 @@ async fn a_key_opens_what_its_role_allows_and_nothing_more() {
             let response = served.send(method, path, &secret, "").await;
             assert_eq!(response.status, status, "{role}: {method} {path}");
             if status == 403 {
-                assert_eq!(response.problem().code, "forbidden");
+                assert_eq!(response.problem().code.as_str(), "forbidden");
                 assert!(response.problem().detail.starts_with("this request requires the role "));
             }
         }
@@ -243,9 +243,9 @@ async fn a_revoked_key_is_refused_and_so_is_a_key_with_another_secret() {
     let path = format!("/admin/v1/keys/{id}");
     assert_eq!(served.send("DELETE", &path, KEY, r#"{"reason": "leaked"}"#).await.status, 200);
     assert_eq!(served.send("GET", "/admin/status", &secret, "").await.status, 401);
-    assert_eq!(served.send("DELETE", &path, KEY, "").await.problem().code, "unknown_key");
+    assert_eq!(served.send("DELETE", &path, KEY, "").await.problem().code.as_str(), "unknown_key");
     assert_eq!(
-        served.send("DELETE", "/admin/v1/keys/bootstrap", KEY, "").await.problem().code,
+        served.send("DELETE", "/admin/v1/keys/bootstrap", KEY, "").await.problem().code.as_str(),
         "bootstrap_key"
     );
 }
@@ -256,15 +256,15 @@ async fn the_drawn_key_can_be_revoked_once_there_is_another_of_its_role() {
     served.node.access.drawn.store(true, Ordering::SeqCst);
     let path = "/admin/v1/keys/bootstrap";
     served.key_for("operator").await;
-    assert_eq!(served.send("DELETE", path, KEY, "").await.problem().code, "last_admin_key");
+    assert_eq!(served.send("DELETE", path, KEY, "").await.problem().code.as_str(), "last_admin_key");
     let CreatedKey { id, secret, .. } = served.key_for("admin").await;
     assert_eq!(served.send("DELETE", path, KEY, "").await.json::<KeyView>().id, "bootstrap");
     assert_eq!(served.get("/admin/status").await.status, 401);
     let left = served.send("GET", "/admin/v1/keys", &secret, "").await;
     assert_eq!((left.status, left.json::<KeyList>().keys.len()), (200, 2));
-    assert_eq!(served.send("DELETE", path, &secret, "").await.problem().code, "unknown_key");
+    assert_eq!(served.send("DELETE", path, &secret, "").await.problem().code.as_str(), "unknown_key");
     let last = format!("/admin/v1/keys/{id}");
-    assert_eq!(served.send("DELETE", &last, &secret, "").await.problem().code, "last_admin_key");
+    assert_eq!(served.send("DELETE", &last, &secret, "").await.problem().code.as_str(), "last_admin_key");
 }
 
 #[tokio::test]
@@ -353,7 +353,7 @@ async fn the_audit_log_records_who_did_what() {
     assert_eq!((found.entries.len(), found.missing_nodes.len()), (1, 0));
     let future: AuditPage = served.get("/admin/v1/audit?since_ms=99999999999999").await.json();
     assert_eq!(future.entries, []);
-    assert_eq!(served.get("/admin/v1/audit?limt=2").await.problem().code, "invalid_request");
+    assert_eq!(served.get("/admin/v1/audit?limt=2").await.problem().code.as_str(), "invalid_request");
 }
 
 /// What node 1 answers if node `to` must.
@@ -381,7 +381,7 @@ async fn passed_on(served: &Served, to: i32, forwarded: bool, path: &str, body: 
     }
     let body = axum::body::to_bytes(response.into_body(), 10_000).await.unwrap();
     let problem: Problem = serde_json::from_slice(&body).unwrap();
-    (problem.status, problem.code)
+    (problem.status, problem.code.to_string())
 }
 
 #[tokio::test]
@@ -412,7 +412,7 @@ async fn the_configuration_is_that_of_the_node_in_the_path() {
     }
     let unknown = served.get("/admin/v1/nodes/9/config").await.problem();
     assert_eq!((unknown.status, unknown.code.as_str()), (404, "unknown_node"));
-    assert_eq!(served.get("/admin/v1/nodes/x/config").await.problem().code, "invalid_request");
+    assert_eq!(served.get("/admin/v1/nodes/x/config").await.problem().code.as_str(), "invalid_request");
 }
 
 #[tokio::test]
@@ -442,7 +442,7 @@ async fn the_debug_bundle_of_another_node_is_had_through_this_one_by_an_admin() 
         let response = served.get(&format!("/admin/v1/debug/bundle/{node}")).await;
         assert_eq!((response.status, response.json::<DebugBundle>().node_id), (200, node));
     }
-    assert_eq!(served.get("/admin/v1/debug/bundle/9").await.problem().code, "unknown_node");
+    assert_eq!(served.get("/admin/v1/debug/bundle/9").await.problem().code.as_str(), "unknown_node");
     let CreatedKey { secret, .. } = served.key_for("operator").await;
     assert_eq!(served.send("GET", "/admin/v1/debug/bundle/2", &secret, "").await.status, 403);
 }
@@ -504,14 +504,14 @@ async fn a_user_gets_a_password_that_is_drawn_and_shown_once_or_the_one_that_is_
     let sent = served.post("/admin/v1/users", r#"{"name": "carol", "password": "wonderland"}"#).await;
     assert_eq!((sent.status, sent.json::<NewPassword>().password), (201, None));
     let known = served.post("/admin/v1/users", r#"{"name": "alice"}"#).await;
-    assert_eq!(known.problem().code, "user_exists");
+    assert_eq!(known.problem().code.as_str(), "user_exists");
     let changed = served.send("PUT", "/admin/v1/users/alice/password", KEY, "").await;
     assert_eq!((changed.status, changed.json::<NewPassword>().old_password_until_ms), (200, None));
     let keeping = r#"{"keep_old_ms": 86400000}"#;
     let changed = served.send("PUT", "/admin/v1/users/alice/password", KEY, keeping).await;
     assert_eq!(changed.json::<NewPassword>().old_password_until_ms, Some(86_400_000));
     let unknown = served.send("PUT", "/admin/v1/users/nobody/password", KEY, "").await;
-    assert_eq!(unknown.problem().code, "unknown_user");
+    assert_eq!(unknown.problem().code.as_str(), "unknown_user");
     assert_eq!(served.send("DELETE", "/admin/v1/users/alice", KEY, "").await.status, 200);
     let calls = ["bob: 64", "carol: 10", "alice: 64"].map(|who| format!("\"password of {who} characters\""));
     assert_eq!(served.node.calls.lock().unwrap()[..3], calls);
@@ -542,7 +542,7 @@ async fn quotas_are_set_and_deleted_by_operators_and_audited() {
     let deleted: QuotaView = served.send("DELETE", "/admin/v1/quotas", &operator, gone).await.json();
     assert_eq!(vec![deleted], known.quotas);
     let unknown = served.send("DELETE", "/admin/v1/quotas", &operator, r#"{"entity": {"user": "x"}}"#).await;
-    assert_eq!(unknown.problem().code, "unknown_quota");
+    assert_eq!(unknown.problem().code.as_str(), "unknown_quota");
     let audit: AuditPage = served.get("/admin/v1/audit").await.json();
     let expected_entry = |action: &str, object: &str| {
         audit.entries.iter().map(|it| &it.entry).any(|entry| entry.action == action && entry.object == object)

@@ -65,7 +65,7 @@ async fn a_binding_is_listed_and_needs_acls_and_new_nodes() {
         (BindingObstacle::OldNodes, "feature_level_too_low", "feature level 19"),
     ] {
         served.obstruct(Some(obstacle));
-        assert_eq!(served.post("/admin/v1/keys", BOUND_ADMIN).await.problem().code, code);
+        assert_eq!(served.post("/admin/v1/keys", BOUND_ADMIN).await.problem().code.as_str(), code);
         let by_key = served.send("GET", "/admin/v1/nodes", &key.secret, "").await;
         for response in [by_key, served.with_token("GET", "/admin/v1/nodes", "s.bound.60000").await] {
             assert_eq!(response.status, 403);
@@ -108,7 +108,7 @@ async fn a_bound_key_neither_opens_the_kafka_port_nor_replaces_the_last_admin_ke
     }
     served.node.revoke_key("bootstrap".into()).await.unwrap();
     let response = served.send("DELETE", &format!("/admin/v1/keys/{}", full.id), &full.secret, "").await;
-    assert_eq!(response.problem().code, "last_admin_key");
+    assert_eq!(response.problem().code.as_str(), "last_admin_key");
 }
 
 #[tokio::test]

@@ -21,7 +21,7 @@ async fn a_route_without_a_rule_does_not_reach_the_node() {
     for route in routes().iter().filter(|it| it.acl_rule == AclRule::Denied && it.access != Access::Open) {
         let body = route.request.map(|(_, example)| example).unwrap_or_default();
         let response = served.send(&route.method.to_uppercase(), &filled(route.path), &key, body).await;
-        assert_eq!(response.problem().code, "unbound_key_required", "{}", route.path);
+        assert_eq!(response.problem().code.as_str(), "unbound_key_required", "{}", route.path);
     }
     assert_eq!(*served.node.calls.lock().unwrap(), [""; 0]);
 }

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::Unknown;
 use chronik_admin_types::{
     Membership, OperationKind, OperationState, Problem, Reason, StorageFile, StorageFileKind,
 };
@@ -64,7 +65,7 @@ impl FakeNode {
         if self.hangs.load(Ordering::SeqCst) {
             return Box::pin(std::future::pending());
         }
-        let unknown = Problem::new(404, "unknown", "Not Found", "there is no 9", "ask for another");
+        let unknown = Problem::new(404, Unknown.into(), "Not Found", "there is no 9", "ask for another");
         let response = if known { Ok(response) } else { Err(unknown) };
         Box::pin(std::future::ready(response))
     }

@@ -93,7 +93,7 @@ async fn restore(
     let role = if request.follow { Role::Admin } else { Role::Operator };
     let (name, new_name) = (request.topic.as_ref(), request.new_name.as_ref());
     if let Err(refusal) = allow(&key, role).and_then(|()| allow_new_name(&*backend, &key, name, new_name)) {
-        audit.end(refusal.code());
+        audit.end(refusal.code().as_str());
         return Err(refusal);
     }
     audit.record(backend.restore(request, key.into())).await.map(Json)

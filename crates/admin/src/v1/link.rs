@@ -178,7 +178,7 @@ fn authorize(key: &Principal, access: Access, audit: Audit) -> Result<Audit, Api
     match allow(key, access.role()) {
         Ok(()) => Ok(audit),
         Err(refusal) => {
-            audit.end(refusal.code());
+            audit.end(refusal.code().as_str());
             Err(refusal)
         }
     }
@@ -267,7 +267,7 @@ async fn promote(
     match &response {
         Ok(response) if response.progress.is_some() => audit.withdraw(),
         Ok(response) => audit.end(if response.promoted || dry_run { "ok" } else { "blocked" }),
-        Err(error) => audit.end(error.code()),
+        Err(error) => audit.end(error.code().as_str()),
     }
     response.map(Json)
 }

@@ -159,7 +159,7 @@ async fn undelete(
     let object = format!("topic {topic}");
     let audit = Audit::new("topic.undelete", object, request.dry_run, request.reason.as_ref());
     if let Err(refusal) = allow_new_name(&*backend, &key, Some(&topic), request.new_name.as_ref()) {
-        audit.end(refusal.code());
+        audit.end(refusal.code().as_str());
         return Err(refusal);
     }
     let name = request.new_name.clone().unwrap_or_else(|| topic.clone());

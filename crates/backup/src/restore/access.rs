@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::Forbidden;
 use chronik_admin_types::v1::AuditEntry;
 use chronik_archive::access::{self, Way};
 use chronik_archive::group_settings;
@@ -35,7 +36,7 @@ impl Archive {
             by.key_id
         );
         let hint = "an admin can create a key with it: chronikctl key create NAME --role operator --allow records:read";
-        Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", detail, hint))
+        Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, detail, hint))
     }
 
     /// The commands that add the settings that groups lack here; with `only`, for those of these groups that have none.

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::Forbidden;
 use chronik_admin_types::v1::RestoreRequest;
 use chronik_archive::Store;
 use chronik_archive::settings::{self, Settings};
@@ -46,7 +47,7 @@ impl Archive {
             return Ok(());
         }
         let detail = format!("{FLAG} requires the right records:read, which the key {} lacks", by.key_id);
-        Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", detail, "use a key with the role admin"))
+        Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, detail, "use a key with the role admin"))
     }
 
     /// Rejects becoming the standby of a cluster whose topics would be open here.
@@ -145,7 +146,7 @@ mod tests {
             };
             let image = async || target.node().context.current_image().await.unwrap();
             if !enforces_acls {
-                assert_eq!(restore(false).await.0.unwrap_err().code, "exposure");
+                assert_eq!(restore(false).await.0.unwrap_err().code.as_str(), "exposure");
                 let image = image().await;
                 assert!(image.topic("pay").is_none() && image.following().is_none());
             }

@@ -23,6 +23,9 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{
+    ArchiveUnavailable, InvalidRequest, NoArchive, NotEmpty, Standby, UnknownCluster, UnknownTopic,
+};
 use chronik_admin_types::v1::{Hazard, RestoreRequest, RestoreResult};
 use chronik_util::{CommandLine, nearest};
 use tracing::warn;
@@ -89,7 +92,7 @@ impl Archive {
                 return self.accept_standby_gaps(store, cluster, dry_run).await;
             }
             let hint = "promote it first: chronikctl promote";
-            return Err(conflict("standby", format!("this cluster is the standby of {followed}"), hint));
+            return Err(conflict(Standby, format!("this cluster is the standby of {followed}"), hint));
         }
         if follows {
             self.check_may_follow(&cluster).await?;
@@ -125,7 +128,7 @@ impl Archive {
         };
         let Some(mut settings) = found else {
             let detail = format!("cluster {cluster} has nothing in the archive from that time");
-            return Err(naming_earlier(unknown("unknown_cluster", detail, None, "chronikctl backup list")));
+            return Err(naming_earlier(unknown(UnknownCluster, detail, None, "chronikctl backup list")));
         };
         // Only an admin gets here with `follows`, and a standby takes over the ACLs.
         if !follows && image.timeline() != Some(&cluster) {
@@ -312,7 +315,7 @@ impl Archive {
                     all.join(", ")
                 );
                 let known: Vec<&str> = all.iter().map(String::as_str).collect();
-                Err(unknown("unknown_cluster", detail, nearest(named, &known), "chronikctl backup list"))
+                Err(unknown(UnknownCluster, detail, nearest(named, &known), "chronikctl backup list"))
             }
             (None, Some(_), _) => {
                 self.check_claims(store, &own).await.map(|_| own.clone()).map_err(|e| lost(&e))
@@ -320,11 +323,11 @@ impl Archive {
             (None, None, [only]) => Ok((*only).to_owned()),
             (None, None, []) => {
                 let hint = "to restore one of this cluster's own topics, specify the topic";
-                Err(conflict("invalid_request", "the archive contains no other cluster", hint))
+                Err(conflict(InvalidRequest, "the archive contains no other cluster", hint))
             }
             (None, None, several) => {
                 let detail = format!("the archive has several clusters: {}", several.join(", "));
-                Err(conflict("invalid_request", detail, "specify the cluster to restore"))
+                Err(conflict(InvalidRequest, detail, "specify the cluster to restore"))
             }
         }
     }
@@ -334,7 +337,7 @@ impl Archive {
         let image = self.context.metadata.image();
         if image.timeline() == Some(cluster) {
             let hint = "specify the other cluster: see chronikctl backup list";
-            return Err(conflict("invalid_request", "a cluster cannot follow itself", hint));
+            return Err(conflict(InvalidRequest, "a cluster cannot follow itself", hint));
         }
         let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
         for topic in topics {
@@ -400,7 +403,7 @@ fn choose<'s>(
         let detail = format!("topic '{}' did not exist at that time", shortened(named));
         let list =
             CommandLine::new("chronikctl restore --all").option("--cluster-id", cluster).words("--dry-run");
-        return Err(unknown("unknown_topic", detail, nearest(named, &names), &list.to_string()));
+        return Err(unknown(UnknownTopic, detail, nearest(named, &names), &list.to_string()));
     }
     Ok(found)
 }
@@ -414,12 +417,12 @@ pub(super) fn searched(settings: &Settings, chosen: &[&TopicSettings]) -> HashSe
 
 fn not_empty(topic: &str) -> ServiceError {
     let detail = format!("only a new cluster can follow another one, and this one has topic {topic}");
-    conflict("not_empty", detail, "bootstrap a new cluster as the standby, or delete this cluster's topics")
+    conflict(NotEmpty, detail, "bootstrap a new cluster as the standby, or delete this cluster's topics")
 }
 
 pub(super) fn no_archive() -> ServiceError {
     let hint = "set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes: see backup.md in the guide";
-    conflict("no_archive", "no object store is configured", hint)
+    conflict(NoArchive, "no object store is configured", hint)
 }
 
 /// Names the tails that a search could not read. No gap reveals the loss of a partition's last records.
@@ -437,5 +440,5 @@ pub(super) fn lost(error: &StoreError) -> ServiceError {
         StoreError::Corrupt(_) => r#"see "Repair the archive" in backup.md"#,
         _ => "see chronikctl backup status, and the settings under object_store",
     };
-    unavailable("archive_unavailable", error.to_string(), hint)
+    unavailable(ArchiveUnavailable, error.to_string(), hint)
 }

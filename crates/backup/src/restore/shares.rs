@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_archive::StoreError;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::settings::TopicSettings;
@@ -158,7 +159,7 @@ impl Archive {
         if self.has_share_groups() || shares.snapshots.all_groups().is_empty() {
             return Ok(shares);
         }
-        Err(conflict("invalid_request", NEEDS_UPGRADE, "finish the upgrade, and try again"))
+        Err(conflict(InvalidRequest, NEEDS_UPGRADE, "finish the upgrade, and try again"))
     }
 
     /// Stores the states of a partition that this node leads. A group that has begun here keeps its own.

@@ -1,5 +1,6 @@
 //! Creates the topics of a restore or a standby, each partition with the records that it is to get.
 
+use chronik_admin_types::ErrorCode::TooFewNodes;
 use chronik_admin_types::units::count;
 use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Extent, Search};
@@ -102,7 +103,7 @@ impl Archive {
                 count(nodes as u64, "node")
             );
             let hint = "start the other nodes, or lower the setting replication_factor";
-            return Err(unavailable("too_few_nodes", detail, hint));
+            return Err(unavailable(TooFewNodes, detail, hint));
         }
         Ok(from.replication_factor.min(nodes))
     }
@@ -163,10 +164,11 @@ impl Archive {
 mod tests {
     use super::*;
     use crate::test_node::TestNode;
+    use chronik_admin_types::ErrorCode;
 
     #[tokio::test]
     async fn the_replication_factor_is_not_lowered_below_the_default() {
-        for (default, expected) in [(1, Ok(1)), (3, Err("too_few_nodes"))] {
+        for (default, expected) in [(1, Ok(1)), (3, Err(ErrorCode::TooFewNodes))] {
             let alone = TestNode::start(|config| config.replication_factor = default).await;
             let from = TopicSettings {
                 name: "orders".into(),

@@ -23,6 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{ArchiveIncomplete, ArchiveUnavailable, NotAStandby};
 use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
@@ -94,7 +95,7 @@ impl Archive {
         let hint =
             r#"see "Repair the archive" in backup.md, or add --accept-loss to promote without these records"#;
         listed(new.filter_map(|(_, loss)| loss.warning))
-            .map_or(Ok(()), |all| Err(conflict("archive_incomplete", all, hint)))
+            .map_or(Ok(()), |all| Err(conflict(ArchiveIncomplete, all, hint)))
     }
 
     /// A promotion can be repeated without the archive while partitions wait for their last records.
@@ -104,7 +105,7 @@ impl Archive {
             followers(&image).next().filter(|_| request.without_archive).map(|(_, from)| &*from.cluster);
         image.following().or(awaited).map(ToOwned::to_owned).ok_or_else(|| {
             let hint = "chronikctl restore --all --follow makes a new cluster the standby of another one";
-            conflict("not_a_standby", "this cluster is not a standby", hint)
+            conflict(NotAStandby, "this cluster is not a standby", hint)
         })
     }
 
@@ -312,7 +313,7 @@ fn promotion(image: &MetadataImage, plan: &Plan) -> Command {
 
 fn archive_lost(error: &StoreError) -> ServiceError {
     let hint = "if the object store is lost too: chronikctl promote --without-archive";
-    unavailable("archive_unavailable", error.to_string(), hint)
+    unavailable(ArchiveUnavailable, error.to_string(), hint)
 }
 
 fn still_restored(image: &MetadataImage) -> u64 {

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::PrimaryActive;
 use chronik_admin_types::v1::PromoteRequest;
 use chronik_util::retry::Backoff;
 use tokio::time::{Instant, timeout};
@@ -56,7 +57,7 @@ impl Archive {
                     format!("the primary has written to the archive in the last {} s", IN_USE_MS / 1000);
                 let hint =
                     "stop it and promote again, or add --force, which fences it and loses its newest records";
-                Err(conflict("primary_active", detail, hint))
+                Err(conflict(PrimaryActive, detail, hint))
             }
             Ok(state) => Ok(state),
             Err(error) if request.without_archive => Ok(PrimaryState::Unknown(error)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use chronik_admin_types::ErrorCode::ArchiveIncomplete;
 use chronik_admin_types::v1::{PromoteRequest, RestoreRequest};
 use kafka_protocol::error::ResponseError;
 use tempfile::TempDir;
@@ -149,7 +150,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         .restore(request, chronik_node::base::caller::Requester::default())
         .await
         .unwrap_err();
-    assert_eq!(rejected.code, "standby");
+    assert_eq!(rejected.code.as_str(), "standby");
     let group = standby.partition(own(&standby, "orders").unwrap()).id();
     let produce = async || {
         let records = one_record(4);
@@ -174,7 +175,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         .clone()
         .promote(PromoteRequest { without_archive: true, ..PromoteRequest::default() })
         .await;
-    assert_eq!(again.unwrap_err().code, "not_a_standby");
+    assert_eq!(again.unwrap_err().code.as_str(), "not_a_standby");
     assert_eq!(
         standby.partition(own(&standby, "orders").unwrap()).bounds(),
         (0, 5),
@@ -277,7 +278,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     let rejected = archived.clone().promote(forced.clone()).await.unwrap_err();
     assert_eq!(
         [preview, rejected].map(|it| (it.code, it.message == gap[0])),
-        [("archive_incomplete", true); 2]
+        [(ArchiveIncomplete, true), (ArchiveIncomplete, true)]
     );
     archived.check_promotion(&PromoteRequest { accept_loss: true, ..forced.clone() }).await.unwrap();
 

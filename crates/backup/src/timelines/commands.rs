@@ -1,5 +1,8 @@
 //! The operator's decisions about timelines.
 
+use chronik_admin_types::ErrorCode::{
+    ArchiveIncomplete, InvalidRequest, RoleRequired, TimelineInUse, UnknownCluster,
+};
 use chronik_admin_types::v1::{ChangedTimeline, CopyRole, TimelineRequest};
 use chronik_util::nearest;
 
@@ -28,12 +31,12 @@ impl Archive {
             (None, Some(CopyRole::Moved)) if is_confirmed && owner_of(current) != cluster_id_of(current) => {
                 let detail = format!("this cluster already archives as a clone, in timeline {current}");
                 let hint = "it needs no further decision; delete the folder of the earlier timeline from the store yourself";
-                return Err(conflict("invalid_request", detail, hint));
+                return Err(conflict(InvalidRequest, detail, hint));
             }
             (None, _) if is_confirmed => return Ok(ChangedTimeline::new(current, false)),
             (Some(Fork::Clone), Some(CopyRole::Moved)) => {
                 return Err(conflict(
-                    "invalid_request",
+                    InvalidRequest,
                     "this cluster was marked as a clone",
                     "leave out --moved",
                 ));
@@ -44,7 +47,7 @@ impl Archive {
             (_, None) => {
                 let detail = "this cluster runs on other hosts or directories than the one that has written the archive";
                 let hint = "add --moved if it has replaced that cluster, or --clone if it is a copy";
-                return Err(conflict("role_required", detail, hint));
+                return Err(conflict(RoleRequired, detail, hint));
             }
         };
         match (fork, role) {
@@ -82,7 +85,7 @@ impl Archive {
         let all: Vec<&str> = all.iter().map(String::as_str).collect();
         if !all.contains(&name) {
             let detail = format!("timeline '{}' is not in the archive", shortened(name));
-            return Err(unknown("unknown_cluster", detail, nearest(name, &all), "chronikctl backup list"));
+            return Err(unknown(UnknownCluster, detail, nearest(name, &all), "chronikctl backup list"));
         }
         let Some(current) = image.timeline().filter(|current| *current != name && image.owns_timeline(name))
         else {
@@ -90,14 +93,14 @@ impl Archive {
                 "{name} is this cluster's current timeline, or belongs to another cluster, such as its original or a clone"
             );
             let hint = "choose an earlier timeline of this cluster: see chronikctl backup list";
-            return Err(conflict("invalid_request", detail, hint));
+            return Err(conflict(InvalidRequest, detail, hint));
         };
         if let Some(partitions) = listed(incomplete) {
             let detail = format!("the current timeline lacks records of {partitions}, which {name} may have");
             let hint = format!(
                 "restore these topics with --cluster-id {name} if you need the records; then trim or delete the originals"
             );
-            return Err(conflict("archive_incomplete", detail, hint));
+            return Err(conflict(ArchiveIncomplete, detail, hint));
         }
         let store = self.own_store().await.map_err(|e| lost(&e))?;
         let last_write_ms = self.check_unused(&store, current, name).await?;
@@ -117,11 +120,7 @@ impl Archive {
         if store_ms < last_write_ms + IN_USE_MS {
             let detail =
                 format!("a cluster has written to timeline {name} in the last {} s", IN_USE_MS / 1000);
-            return Err(conflict(
-                "timeline_in_use",
-                detail,
-                "if that cluster is gone, try again in a minute",
-            ));
+            return Err(conflict(TimelineInUse, detail, "if that cluster is gone, try again in a minute"));
         }
         Ok(last_write_ms)
     }

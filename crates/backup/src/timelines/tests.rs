@@ -61,7 +61,7 @@ async fn a_node_on_another_host_changes_nothing_in_the_store_until_it_is_said_to
     assert!(service.erase().await.is_err() && service.sweep(now_ms()).await.is_err());
     assert!(service.clean(i64::MAX).await.is_err());
     assert!(service.report().unwrap().trouble.contains("backup resume --moved"));
-    assert_eq!(resume(&node, None).await.unwrap_err().code, "role_required");
+    assert_eq!(resume(&node, None).await.unwrap_err().code.as_str(), "role_required");
     assert_eq!(objects(&node, &name).await, before);
 
     assert_eq!(resume(&node, Some(CopyRole::Moved)).await.unwrap(), ChangedTimeline::new(&name, true));
@@ -81,14 +81,14 @@ async fn a_clone_abandons_only_unused_timelines_of_its_own() {
     let context = &node.node().context;
     assert!(context.metadata.image().timelines().location(context.id()).is_some());
     until("the clone archives", async || archive(&node).await).await;
-    assert_eq!(resume(&node, Some(CopyRole::Moved)).await.unwrap_err().code, "invalid_request");
+    assert_eq!(resume(&node, Some(CopyRole::Moved)).await.unwrap_err().code.as_str(), "invalid_request");
 
     let (service, earlier) = (&node.node().archive, format!("{own}.1"));
     let settings = names::settings(&earlier, now_ms(), None);
     service.store().await.unwrap().write(&settings, Vec::new()).await.unwrap();
     for (name, code) in [(&first, "invalid_request"), (&earlier, "timeline_in_use")] {
         assert_eq!(
-            service.abandon(name, Vec::new(), TimelineRequest::default()).await.unwrap_err().code,
+            service.abandon(name, Vec::new(), TimelineRequest::default()).await.unwrap_err().code.as_str(),
             code
         );
     }
@@ -135,7 +135,7 @@ async fn a_running_primary_prevents_a_promotion_unless_it_is_forced_and_then_sta
         }
     };
     let refusal = tokio::select! { result = promote(&standby, false) => result.unwrap_err(), () = work => unreachable!() };
-    assert_eq!(refusal.code, "primary_active");
+    assert_eq!(refusal.code.as_str(), "primary_active");
 
     let promoted = promote(&standby, true).await.unwrap();
     assert!(promoted.fenced && promoted.primary_was_active);

@@ -1,6 +1,7 @@
 //! The admin API's changes to running groups.
 
 use chronik_admin::{ResponseFuture, Steering};
+use chronik_admin_types::ErrorCode::Forbidden;
 use chronik_admin_types::v1::{
     AlterGroupRequest, AlteredGroup, DiscardFilter, DiscardedRecords, GroupPause, LettersRedelivered,
     OffsetsRedelivered, OffsetsReport, PauseGroupRequest, RedeliverLettersRequest, RedeliverOffsetsRequest,
@@ -24,7 +25,7 @@ fn check_record_rights(by: &Requester, writes: bool) -> Result<(), ServiceError>
     }
     let message = format!("sending these dead letters back requires {rights}");
     let remedy = "use such a key; an admin can create one with chronikctl key create";
-    Err(ServiceError::new(ErrorKind::Forbidden, "forbidden", message, remedy))
+    Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, message, remedy))
 }
 
 impl Steering for Node {

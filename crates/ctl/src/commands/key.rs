@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::UnknownKey;
 use chronik_admin_types::v1::{
     CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_KEYS, NewKeyRequest, RevokeKeyRequest, Right, Role,
 };
@@ -219,7 +220,7 @@ impl DescribeArgs {
         let Some(key) = keys.iter().find(|key| id(key) == self.id) else {
             // The argument is not repeated, because it may be a whole key with its secret.
             let text = format!("no key has this id; see {}", call.session.command("key list", &self.common));
-            return Err(CommandError::Foreign { text, code: "unknown_key", exit_code: 1 });
+            return Err(CommandError::Foreign { text, code: UnknownKey, exit_code: 1 });
         };
         let uses = LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await;
         let expires = |at_ms| format!("{} UTC ({})", time::moment(at_ms), expiry(at_ms));

@@ -3,6 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{ArchiveIncomplete, PrimaryActive};
 use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -87,11 +88,11 @@ async fn overridden(client: &AdminClient, request: &PromoteRequest) -> Result<Ve
     let mut losses = Vec::new();
     for stricter in [unforced, unaccepted].iter().filter(|it| *it != request) {
         match client.dry_run(Proposal::Promote(stricter)).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == "primary_active" => losses.push(format!(
+            Err(AdminError::Refused { problem, .. }) if problem.code == PrimaryActive => losses.push(format!(
                 "{}, so it may be running. It would be fenced, and its newest records would not be taken over",
                 problem.detail
             )),
-            Err(AdminError::Refused { problem, .. }) if problem.code == "archive_incomplete" => {
+            Err(AdminError::Refused { problem, .. }) if problem.code == ArchiveIncomplete => {
                 losses.push(problem.detail.clone());
             }
             other => other?,

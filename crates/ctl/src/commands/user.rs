@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::UnknownUser;
 use chronik_admin_types::v1::{
     CreateUserRequest, DeleteUserRequest, DependantsRequest, NewPassword, SetPasswordRequest, USER_USAGE,
     UserView,
@@ -193,7 +194,7 @@ impl DescribeArgs {
                 visible(name),
                 call.session.command("user list", &self.common)
             );
-            return Err(CommandError::Foreign { text, code: "unknown_user", exit_code: 1 });
+            return Err(CommandError::Foreign { text, code: UnknownUser, exit_code: 1 });
         };
         let uses = LastUses::fetch(&client, &USER_USAGE, Some(name)).await;
         let mut head = vec![

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::NoMatch;
 use chronik_admin_types::v1::LIST_GROUPS;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -153,7 +154,7 @@ impl BulkChange<'_> {
             let text = matching.no_match(self.noun()) + missing_groups(&missing_nodes, None).trim();
             return Err(CommandError::Foreign {
                 text: text.trim().replace('\n', " "),
-                code: "no_match",
+                code: NoMatch,
                 exit_code: 1,
             });
         }

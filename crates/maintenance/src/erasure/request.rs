@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{ArchiveUnavailable, TopicExists, UnknownTopic};
 use chronik_admin_types::v1::{ErasureState, TopicErasure, TopicErasures};
 use chronik_util::{CommandLine, nearest};
 use uuid::Uuid;
@@ -37,7 +38,7 @@ pub async fn erase(
         found.err().map(|cause| format!("the archive may have earlier topics of this name: {cause}"));
     if topics.is_empty() {
         return Err(match warning {
-            Some(message) => unavailable("archive_unavailable", message, "see chronikctl backup status"),
+            Some(message) => unavailable(ArchiveUnavailable, message, "see chronikctl backup status"),
             None => not_deleted(&image, wanted),
         });
     }
@@ -55,7 +56,7 @@ pub async fn progress(context: &Context, wanted: &str) -> Result<TopicErasures, 
     let erasures = view(context, &*context.current_image().await?, wanted);
     if erasures.topics.is_empty() {
         let message = format!("no erasure of topic '{}' is known", shortened(wanted));
-        return Err(unknown("unknown_topic", message, None, "chronikctl topic purge --help"));
+        return Err(unknown(UnknownTopic, message, None, "chronikctl topic purge --help"));
     }
     Ok(erasures)
 }
@@ -75,11 +76,11 @@ fn not_deleted(image: &MetadataImage, wanted: &str) -> ServiceError {
     if image.topic(wanted).is_some() {
         let remedy =
             format!("delete it first: chronikctl {}", CommandLine::new("topic delete").operand(wanted));
-        return conflict("topic_exists", format!("topic '{wanted}' is not deleted"), remedy);
+        return conflict(TopicExists, format!("topic '{wanted}' is not deleted"), remedy);
     }
     let names: Vec<&str> = deleted(image).map(|(_, name)| name).collect();
     let message = format!("there is no deleted topic '{}' to erase", shortened(wanted));
-    unknown("unknown_topic", message, nearest(wanted, &names), "chronikctl topic list --deleted")
+    unknown(UnknownTopic, message, nearest(wanted, &names), "chronikctl topic list --deleted")
 }
 
 fn view(context: &Context, image: &MetadataImage, wanted: &str) -> TopicErasures {

@@ -121,7 +121,7 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     let undelete = async |dry_run| {
         let request = UndeleteTopicRequest { records: true, dry_run, ..UndeleteTopicRequest::default() };
         let response = node.topic_changes.undelete_topic("orders".to_owned(), request).await;
-        response.map(|response| response.message).map_err(|error| error.code.to_owned())
+        response.map(|response| response.message).map_err(|error| error.code.to_string())
     };
     assert_eq!(undelete(false).await.unwrap_err(), "nothing_deleted");
     node.records.delete_records(topic, 0, 2, TEST_TIMEOUT).await.unwrap();

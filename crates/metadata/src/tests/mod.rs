@@ -181,11 +181,11 @@ fn assignments(topic: &Topic) -> Vec<Vec<BrokerId>> {
 }
 
 /// The stable name of the rejection.
-fn refusal(image: &mut MetadataImage, command: Command) -> &'static str {
+fn refusal(image: &mut MetadataImage, command: Command) -> String {
     let before = image.clone();
     let error = image.apply(command).unwrap_err();
     assert_eq!(*image, before, "a refused command leaves no trace");
-    error.code()
+    error.code().to_string()
 }
 
 fn text(image: &mut MetadataImage, command: Command) -> String {

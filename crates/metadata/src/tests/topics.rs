@@ -29,7 +29,7 @@ fn names_that_metrics_would_confuse_collide() {
     let mut image = cluster(1);
     image.apply(create("a.b", 1, 1, 1)).unwrap();
     let error = image.apply(create("a_b", 2, 1, 1)).unwrap_err();
-    assert_eq!(error.code(), "invalid_topic_name");
+    assert_eq!(error.code().as_str(), "invalid_topic_name");
     assert_eq!(
         error.to_string(),
         "topic name 'a_b' is invalid: it collides with topic 'a.b': '.' and '_' look the same in metric names"

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_config::NodeConfig;
 use futures::future::join_all;
 use tokio::time::Instant;
@@ -135,7 +136,7 @@ impl Context {
             return Ok(self.metadata.image());
         }
         let message = "no metadata leader confirms that this node's metadata is current";
-        Err(unavailable("no_leader", message, "see chronikctl health"))
+        Err(unavailable(NoLeader, message, "see chronikctl health"))
     }
 
     /// Calls `on_change` now, and after each change of the metadata.

@@ -3,7 +3,7 @@
 //! Must never: read anything but the ACLs, or suggest a grant that is wider than the request.
 
 use chronik_acl::{EVERY_PRINCIPAL, Operation, ResourceType, WILDCARD};
-use chronik_admin_types::v1::ACL_DENIED;
+use chronik_admin_types::ErrorCode::{self, AclDenied, Forbidden, UnboundKeyRequired};
 use chronik_util::CommandLine;
 
 use super::acl_view::AclView;
@@ -12,32 +12,32 @@ use super::errors::{ErrorKind, ServiceError};
 /// The most characters of a name that a denial repeats.
 const MAX_NAME: usize = 249;
 
-fn forbidden(code: &'static str, detail: String, hint: String) -> ServiceError {
+fn forbidden(code: ErrorCode, detail: String, hint: String) -> ServiceError {
     ServiceError::new(ErrorKind::Forbidden, code, detail, hint)
 }
 
 /// The node does not apply ACLs.
 pub fn without_acls(principal: &str) -> ServiceError {
     let detail = format!("the caller is bound to {principal}, but this node cannot apply ACLs to it");
-    forbidden("forbidden", detail, "set acl.enabled = true on all nodes".into())
+    forbidden(Forbidden, detail, "set acl.enabled = true on all nodes".into())
 }
 
 /// The endpoint has no rule for bound callers.
 pub fn unbound_only(view: &AclView) -> ServiceError {
     let detail =
         format!("the caller is bound to {}, and no ACL can allow this request", view.who().principal);
-    forbidden("unbound_key_required", detail, "ask an administrator, or use a key without a principal".into())
+    forbidden(UnboundKeyRequired, detail, "ask an administrator, or use a key without a principal".into())
 }
 
 /// The request would change a topic that the caller may not even describe.
 pub fn hidden_topic(view: &AclView) -> ServiceError {
     let detail = format!("the change concerns a topic that {} may not describe", view.who().principal);
-    forbidden(ACL_DENIED, detail, "ask an administrator to make the change".into())
+    forbidden(AclDenied, detail, "ask an administrator to make the change".into())
 }
 
 pub(super) fn by_acls(view: &AclView, operation: Operation, kind: ResourceType, name: &str) -> ServiceError {
     let (detail, hint) = explain(view, operation, kind, name);
-    forbidden(ACL_DENIED, detail, hint)
+    forbidden(AclDenied, detail, hint)
 }
 
 /// Returns the cause and the remedy of a denial.

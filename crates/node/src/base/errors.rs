@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode;
 use chronik_util::nearest;
 use kafka_protocol::error::ResponseError;
 
@@ -25,7 +26,7 @@ const MAX_LISTED: usize = 100;
 pub struct ServiceError {
     pub kind: ErrorKind,
     /// A stable code, such as `unknown_topic`.
-    pub code: &'static str,
+    pub code: ErrorCode,
     /// A summary that is more specific than the kind.
     pub title: Option<&'static str>,
     /// What happened to which object.
@@ -58,7 +59,7 @@ pub enum ErrorKind {
 impl ServiceError {
     pub fn new(
         kind: ErrorKind,
-        code: &'static str,
+        code: ErrorCode,
         message: impl Into<String>,
         remedy: impl Into<String>,
     ) -> Self {
@@ -82,11 +83,11 @@ impl From<ProposalError> for ServiceError {
             ProposalError::Refused(rejected) => rejected.into(),
             ProposalError::TimedOut(_) => {
                 let remedy = "check whether the change was applied before you retry";
-                Self::new(ErrorKind::TimedOut, "timed_out", error.to_string(), remedy)
+                Self::new(ErrorKind::TimedOut, ErrorCode::TimedOut, error.to_string(), remedy)
             }
             ProposalError::NoLeader(_) => {
                 let remedy = "see chronikctl health; try again once a majority of the nodes is up; if most are permanently lost, see chronik-server recover-metadata --help";
-                unavailable("no_leader", error.to_string(), remedy).with_title("No metadata leader")
+                unavailable(ErrorCode::NoLeader, error.to_string(), remedy).with_title("No metadata leader")
             }
         }
     }
@@ -198,34 +199,30 @@ fn kafka_error(rejected: &MetadataError) -> ResponseError {
     }
 }
 
-pub fn conflict(code: &'static str, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
+pub fn conflict(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Conflict, code, message, remedy)
 }
 
-pub fn invalid(code: &'static str, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
+pub fn invalid(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Invalid, code, message, remedy)
 }
 
-pub fn unavailable(
-    code: &'static str,
-    message: impl Into<String>,
-    remedy: impl Into<String>,
-) -> ServiceError {
+pub fn unavailable(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Unavailable, code, message, remedy)
 }
 
 /// The error of work on the blocking pool that did not finish.
 pub fn stopping() -> ServiceError {
-    unavailable("unavailable", "the node is stopping", "use another node")
+    unavailable(ErrorCode::Unavailable, "the node is stopping", "use another node")
 }
 
 /// The error for a request that needs a response from the leader of a partition, such as `orders-3`.
 pub fn leaderless(partition: &str) -> ServiceError {
     let message = format!("the leader of {partition} is not responding");
-    unavailable("leaderless", message, "see chronikctl health, and try again")
+    unavailable(ErrorCode::Leaderless, message, "see chronikctl health, and try again")
 }
 
-pub fn unknown(code: &'static str, message: String, similar: Option<&str>, list: &str) -> ServiceError {
+pub fn unknown(code: ErrorCode, message: String, similar: Option<&str>, list: &str) -> ServiceError {
     let suggestion = similar.map(|name| format!("did you mean '{name}'? ")).unwrap_or_default();
     ServiceError::new(ErrorKind::NotFound, code, message, format!("{suggestion}see {list}"))
 }
@@ -234,7 +231,7 @@ pub fn unknown_topic(image: &MetadataImage, name: &str) -> ServiceError {
     let mut names: Vec<&str> = image.topics().map(|t| t.name.as_str()).collect();
     names.retain(|name| crate::base::acl_view::is_allowed(|view| view.sees_topic(name)));
     let message = format!("topic '{}' does not exist", shortened(name));
-    unknown("unknown_topic", message, nearest(name, &names), "chronikctl topic list")
+    unknown(ErrorCode::UnknownTopic, message, nearest(name, &names), "chronikctl topic list")
 }
 
 /// The error for undoing a change that concerned an earlier topic of this name.
@@ -245,12 +242,16 @@ pub fn topic_replaced(image: &MetadataImage, name: &str) -> ServiceError {
         }
         None => ("deleted", "restore it with chronikctl topic undelete, and try again"),
     };
-    conflict("changed_since", format!("topic {} has been {what} since the change", shortened(name)), remedy)
+    conflict(
+        ErrorCode::ChangedSince,
+        format!("topic {} has been {what} since the change", shortened(name)),
+        remedy,
+    )
 }
 
 pub fn already_undone(object: &str) -> ServiceError {
     conflict(
-        "already_undone",
+        ErrorCode::AlreadyUndone,
         format!("{object} is already as it was before the change"),
         "there is nothing to undo",
     )
@@ -283,6 +284,6 @@ pub fn partition_named<'a>(
     index.and_then(|index| found.partitions.get(index)).ok_or_else(|| {
         let last = found.partitions.len().saturating_sub(1);
         let message = format!("topic '{topic}' has no partition {partition}: its partitions are 0 to {last}");
-        unknown("unknown_partition", message, None, "chronikctl partition list")
+        unknown(ErrorCode::UnknownPartition, message, None, "chronikctl partition list")
     })
 }

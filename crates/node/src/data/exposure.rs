@@ -1,6 +1,7 @@
 //! Keeps restores, standbys and links from turning protected topics into open ones.
 
 use chronik_acl::{ANONYMOUS, Protection};
+use chronik_admin_types::ErrorCode::Exposure;
 use chronik_config::KafkaListener;
 use chronik_metadata::SAFEGUARD_LEVEL;
 
@@ -28,7 +29,7 @@ pub fn reject(context: &Context, exposed: &[&str], acceptance: &str) -> Result<(
     let Some(topics) = listed(exposed.iter().map(ToString::to_string)) else { return Ok(()) };
     let message = format!("these topics are protected at their source, but open in this cluster: {topics}");
     Err(conflict(
-        "exposure",
+        Exposure,
         message,
         format!("{}, or accept that with {acceptance}", remedy(protection(context))),
     ))

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::ErrorCode::{Internal, InvalidConfig, RestartRequired, UnknownSetting};
 use chronik_admin_types::v1::{
     AlterSettingsRequest, ChangedValue, LiveSetting, LiveSettings, SettingsReport,
 };
@@ -105,7 +106,7 @@ async fn alter_node_settings(
         let message = "the metadata returned the outcome of another command";
         return Err(ServiceError::new(
             ErrorKind::Internal,
-            "internal",
+            Internal,
             message,
             "report this as a bug in Chronik",
         ));
@@ -132,7 +133,7 @@ async fn alter_topic_defaults(
     if let Some(other) = changes.keys().find(|name| defaulted_by(name).is_none()) {
         context.config.check_live(other).map_err(|error| rejection(context, &error))?;
         let message = format!("the node setting {other} cannot be changed atomically with topic defaults");
-        return Err(invalid("invalid_config", message, "change it in a separate request"));
+        return Err(invalid(InvalidConfig, message, "change it in a separate request"));
     }
     let before = context.current_image().await?;
     let (mut after, command) =
@@ -158,7 +159,7 @@ fn has_all(values: &Values, changes: &Changes) -> bool {
 /// Returns the values in their canonical form.
 fn validate(context: &Context, node: Option<i32>, mut settings: Changes) -> Result<Changes, ServiceError> {
     if settings.is_empty() {
-        return Err(invalid("invalid_config", "no setting is named", changeable()));
+        return Err(invalid(InvalidConfig, "no setting is named", changeable()));
     }
     let image = context.metadata.image();
     for (name, value) in &mut settings {
@@ -184,25 +185,24 @@ fn rejection(context: &Context, error: &LiveError) -> ServiceError {
     let is_kafka_setting =
         |name: &str| describe_defaults(&context.topic_defaults()).iter().any(|entry| entry.name == name);
     let (code, remedy) = match error {
-        LiveError::BadValue { remedy, .. } => ("invalid_config", remedy.clone()),
+        LiveError::BadValue { remedy, .. } => (InvalidConfig, remedy.clone()),
         LiveError::NeedsRestart(name) => match TOPIC_DEFAULTS.iter().find(|(ours, _)| ours == name) {
-            Some((_, kafka)) => ("restart_required", format!("set {kafka} instead, or {RESTART}")),
-            None => ("restart_required", RESTART.to_owned()),
+            Some((_, kafka)) => (RestartRequired, format!("set {kafka} instead, or {RESTART}")),
+            None => (RestartRequired, RESTART.to_owned()),
         },
-        LiveError::Unknown { name, .. } if THROTTLES.contains(&name.as_str()) => (
-            "unknown_setting",
-            "Kafka's replication throttles have no effect: set replica_move_rate".to_owned(),
-        ),
+        LiveError::Unknown { name, .. } if THROTTLES.contains(&name.as_str()) => {
+            (UnknownSetting, "Kafka's replication throttles have no effect: set replica_move_rate".to_owned())
+        }
         LiveError::Unknown { name, .. } if is_kafka_setting(name) => {
-            ("unknown_setting", "it is a Kafka broker setting that has no effect".to_owned())
+            (UnknownSetting, "it is a Kafka broker setting that has no effect".to_owned())
         }
         LiveError::Unknown { name, .. } if let Some(similar) = similar_default(name) => {
-            ("unknown_setting", format!("did you mean {similar}?"))
+            (UnknownSetting, format!("did you mean {similar}?"))
         }
         LiveError::Unknown { similar: Some(similar), .. } => {
-            ("unknown_setting", format!("did you mean {similar}?"))
+            (UnknownSetting, format!("did you mean {similar}?"))
         }
-        _ => ("unknown_setting", changeable()),
+        _ => (UnknownSetting, changeable()),
     };
     invalid(code, error.to_string(), remedy)
 }

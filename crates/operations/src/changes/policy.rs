@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::ErrorCode::{InvalidConfig, PolicyDiffers, RestartRequired};
 use chronik_admin_types::v1::{ChangedValue, Hazard};
 use chronik_config::policy::{Risk, Setting, Value};
 use chronik_metadata::{BrokerId, Command, Divergence, MetadataImage};
@@ -18,16 +19,16 @@ pub(super) fn check(
     let name = setting.name();
     if node.is_some() {
         let message = format!("{name} has one value for the whole cluster");
-        return Err(invalid("invalid_config", message, "name no node"));
+        return Err(invalid(InvalidConfig, message, "name no node"));
     }
     if image.policy_of(None).is_none() {
         let message = format!("{name} cannot be changed at run time before the upgrade is complete");
-        return Err(invalid("restart_required", message, "see chronikctl status for the feature level"));
+        return Err(invalid(RestartRequired, message, "see chronikctl status for the feature level"));
     }
     let nodes = image.brokers().len();
     if setting == Setting::ReplicationFactor && value.and_then(|it| it.parse::<usize>().ok()) > Some(nodes) {
         let message = format!("{name} exceeds the number of nodes");
-        return Err(invalid("invalid_config", message, format!("set it to {nodes} or less, or add nodes")));
+        return Err(invalid(InvalidConfig, message, format!("set it to {nodes} or less, or add nodes")));
     }
     let is_disputed = |(it, divergence): &(Setting, Divergence)| {
         *it == setting && setting != Setting::RequiredLogins && matches!(divergence, Divergence::Brokers(_))
@@ -36,7 +37,7 @@ pub(super) fn check(
         let message = format!("{name} is still set in the configuration of some nodes");
         let remedy =
             "remove it, or set the same value on every node, and restart them: see chronikctl health";
-        return Err(invalid("restart_required", message, remedy));
+        return Err(invalid(RestartRequired, message, remedy));
     }
     Ok(())
 }
@@ -61,7 +62,7 @@ pub(crate) fn check_removal(image: &MetadataImage, node: BrokerId) -> Result<(),
         setting.name()
     );
     let remedy = "first give all nodes the same value, and restart them: see chronikctl health";
-    Err(conflict("policy_differs", message, remedy))
+    Err(conflict(PolicyDiffers, message, remedy))
 }
 
 /// The values in force on a broker before and after a change, where they differ.

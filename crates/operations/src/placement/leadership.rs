@@ -3,6 +3,9 @@
 //! The new leader first becomes the preferred leader. Otherwise the leadership would return to the old one as soon as that has
 //! been up for a while.
 
+use chronik_admin_types::ErrorCode::{
+    Leaderless, NodeDemoted, NodeDown, NodeDrained, NotAReplica, NotInSync, TransferFailed, VolumeImpaired,
+};
 use chronik_admin_types::v1::{LeadershipMove, TransferLeaderAnswer, TransferLeaderRequest};
 use tokio::time::Instant;
 
@@ -33,16 +36,16 @@ impl TransferTarget<'_> {
                 listed(replicas)
             );
             let hint = "choose one of these, or move a replica to the node first";
-            return Err(invalid("not_a_replica", detail, hint));
+            return Err(invalid(NotAReplica, detail, hint));
         }
         if !alive {
             let detail = format!("node {node} is down");
-            return Err(conflict("node_down", detail, "choose another replica, or start the node"));
+            return Err(conflict(NodeDown, detail, "choose another replica, or start the node"));
         }
         if *drained {
             let detail = format!("node {node} is drained: leaderships are kept away from it");
             return Err(conflict(
-                "node_drained",
+                NodeDrained,
                 detail,
                 format!("choose another replica, or undrain node {node}"),
             ));
@@ -50,7 +53,7 @@ impl TransferTarget<'_> {
         if !isr.contains(node) {
             let detail = format!("node {node} is not in sync for {name}: in-sync replicas: {}", listed(isr));
             return Err(conflict(
-                "not_in_sync",
+                NotInSync,
                 detail,
                 "wait until it has caught up, or choose one that is in sync",
             ));
@@ -71,11 +74,11 @@ impl Placement {
         let name = format!("{topic}-{partition}");
         let replicas = brokers_of(&found.replicas);
         let Some(to) = request.to.or_else(|| replicas.first().copied()) else {
-            return Err(invalid("not_a_replica", format!("{name} has no replicas"), "move it to a node"));
+            return Err(invalid(NotAReplica, format!("{name} has no replicas"), "move it to a node"));
         };
         let Some(leadership) = self.context.leadership(found.group) else {
             let hint = "see chronikctl health: a majority of its replicas must be up";
-            return Err(unavailable("leaderless", format!("{name} has no leader"), hint));
+            return Err(unavailable(Leaderless, format!("{name} has no leader"), hint));
         };
         let from = leadership.leader;
         let response = |message: String| TransferLeaderAnswer {
@@ -95,7 +98,7 @@ impl Placement {
             if !self.context.liveness.can_read_segments(to) {
                 let detail = format!("node {to} cannot read its segment volume");
                 return Err(conflict(
-                    "volume_impaired",
+                    VolumeImpaired,
                     detail,
                     "choose another replica, or see chronikctl health",
                 ));
@@ -103,7 +106,7 @@ impl Placement {
             if self.context.liveness.is_demoted(to) {
                 let detail = format!("node {to} is or recently was slow: leaderships are kept away from it");
                 let hint = "choose another replica, or see chronikctl health for when it may lead again";
-                return Err(conflict("node_demoted", detail, hint));
+                return Err(conflict(NodeDemoted, detail, hint));
             }
         }
         if request.dry_run {
@@ -113,7 +116,7 @@ impl Placement {
         if from == to {
             self.confirm_leader(found.group, to).await.map_err(|_| {
                 let detail = format!("node {to} was the leader of {name}, but does not respond");
-                unavailable("transfer_failed", detail, "see chronikctl node list, and try again")
+                unavailable(TransferFailed, detail, "see chronikctl node list, and try again")
             })?;
             return Ok(response(format!("node {to} already leads {name}")));
         }
@@ -121,7 +124,7 @@ impl Placement {
             let why = e.message.unwrap_or_default();
             let detail = format!("node {to} does not lead {name} yet: {why}");
             let hint = "see chronikctl partition list for the current leader, and try again";
-            unavailable("transfer_failed", detail, hint)
+            unavailable(TransferFailed, detail, hint)
         })?;
         Ok(response(format!("node {to} leads {name}")))
     }

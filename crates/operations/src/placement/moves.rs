@@ -1,5 +1,6 @@
 //! Moves a partition to the replicas that an operator names, as an operation.
 
+use chronik_admin_types::ErrorCode::EpochMismatch;
 use chronik_admin_types::v1::MoveReplicasRequest;
 use chronik_admin_types::{BlockedOn, OperationView};
 
@@ -70,5 +71,5 @@ pub(crate) fn check_epoch(name: &str, now: Option<i32>, expected: Option<i32>) -
         None => format!("{name} has no leader, so the leader epoch in If-Match does not match"),
     };
     let hint = "read the partition again, and send If-Match with its current leader epoch";
-    Err(ServiceError::new(ErrorKind::Stale, "epoch_mismatch", detail, hint))
+    Err(ServiceError::new(ErrorKind::Stale, EpochMismatch, detail, hint))
 }

@@ -4,6 +4,7 @@
 //!
 //! Must never: report a replacement as done while a replica is lost or not in sync.
 
+use chronik_admin_types::ErrorCode::{InvalidRequest, NodeRunning};
 use chronik_admin_types::v1::{NodeReplacement, ReplacementState};
 use chronik_config::NODE_IDS;
 
@@ -30,11 +31,11 @@ impl Placement {
         }
         if let Some(id) = successor.filter(|id| *id == node || !NODE_IDS.contains(&i64::from(*id))) {
             let remedy = "name another node from 1 to 255, or none if the node keeps its id";
-            return Err(invalid("invalid_request", format!("node {id} cannot replace node {node}"), remedy));
+            return Err(invalid(InvalidRequest, format!("node {id} cannot replace node {node}"), remedy));
         }
         if successor.is_some() && is_alive && image.registered(node) {
             let remedy = format!("stop it if its disk has failed, or use chronikctl node remove {node}");
-            return Err(conflict("node_running", format!("node {node} is running"), remedy));
+            return Err(conflict(NodeRunning, format!("node {node} is running"), remedy));
         }
         let is_in_isr = |group| self.context.leadership(group).is_some_and(|led| led.isr.contains(&node));
         let mut replacement = assess(&image, node, is_alive, is_in_isr);

@@ -95,7 +95,7 @@ fn a_move_that_was_decided_by_an_older_epoch_is_rejected() {
     assert_eq!(check_epoch("orders-0", Some(5), Some(5)), Ok(()));
     for now in [Some(6), None] {
         let error = check_epoch("orders-0", now, Some(5)).unwrap_err();
-        assert_eq!((error.kind, error.code), (ErrorKind::Stale, "epoch_mismatch"));
+        assert_eq!((error.kind, error.code.as_str()), (ErrorKind::Stale, "epoch_mismatch"));
     }
 }
 
@@ -103,10 +103,10 @@ fn a_move_that_was_decided_by_an_older_epoch_is_rejected() {
 fn unknown_names_are_rejected_with_the_nearest_one() {
     let image = cluster(&[&[1]]);
     let error = topic_named(&image, "order").unwrap_err();
-    assert_eq!((error.kind, error.code), (ErrorKind::NotFound, "unknown_topic"));
+    assert_eq!((error.kind, error.code.as_str()), (ErrorKind::NotFound, "unknown_topic"));
     assert_eq!(error.remedy, "did you mean 'orders'? see chronikctl topic list");
     for partition in [-1, 1] {
         let error = partition_named(&image, "orders", partition).unwrap_err();
-        assert_eq!((error.kind, error.code), (ErrorKind::NotFound, "unknown_partition"));
+        assert_eq!((error.kind, error.code.as_str()), (ErrorKind::NotFound, "unknown_partition"));
     }
 }

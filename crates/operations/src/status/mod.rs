@@ -38,6 +38,7 @@ use prost::Message;
 use tokio::time::Instant;
 
 use crate::placement::Placement;
+use chronik_admin_types::ErrorCode::Unavailable;
 use chronik_backup::Archive;
 use chronik_links::Links;
 use chronik_maintenance::ScrubStates;
@@ -219,7 +220,7 @@ impl StatusService {
         let snapshot = self.cluster_snapshot().await;
         if self.ports.is_closing.load(Ordering::Acquire) {
             return Err(unavailable(
-                "unavailable",
+                Unavailable,
                 "this node is stopping",
                 "send the request to another node",
             ));

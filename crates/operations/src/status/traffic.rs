@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::UnknownNode;
 use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_config::settings;
@@ -52,7 +53,7 @@ impl StatusService {
         }
         if let Some(node) = node.filter(|node| !image.registered(*node)) {
             let message = format!("no member of the cluster has the id {node}");
-            return Err(unknown("unknown_node", message, None, "chronikctl node list"));
+            return Err(unknown(UnknownNode, message, None, "chronikctl node list"));
         }
         Ok(image)
     }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin::{QuotaStore, Steering, TopicAdmin};
+use chronik_admin_types::ErrorCode::NothingDeleted;
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, ErasureState, GroupPause, LeadershipMove, OffsetChange, OffsetsReport,
@@ -36,7 +37,7 @@ pub async fn has_all_records(node: &Node, topic: &str) -> Verdict {
     let preview = UndeleteTopicRequest { records: true, dry_run: true, ..UndeleteTopicRequest::default() };
     match node.undelete_topic(topic.to_owned(), preview).await {
         Ok(_) => Some(false),
-        Err(problem) => (problem.code == "nothing_deleted").then_some(true),
+        Err(problem) => (problem.code == NothingDeleted).then_some(true),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::UnknownNode;
 use chronik_admin_types::v1::DrainRequest;
 use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
@@ -171,7 +172,7 @@ impl Run {
         }
         self.insist("the removal", move |via| async move {
             let request = RemoveNodeRequest { node_id: node, force, dry_run: false, reason: None };
-            via.remove_node(request).await.err().is_none_or(|problem| problem.code == "unknown_node")
+            via.remove_node(request).await.err().is_none_or(|problem| problem.code == UnknownNode)
         })?;
         self.wait_until(&format!("node {node} has not left"), |run| {
             !run.image.registered(node) && run.cluster.machines[&node].is_retired

@@ -11,6 +11,10 @@ use axum::http::header::{ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use chronik_acl::{Operation, ResourceType};
+use chronik_admin_types::ErrorCode::{
+    self, Internal, Leaderless, NoNodes, UnknownGroup, UnknownNode, UnknownPartition, UnknownRack,
+    UnknownTopic,
+};
 use chronik_admin_types::v1::{
     BACKUP_STATUS, BackupStatus, CAN_STOP_NODE, CAN_STOP_NODES, CanStop, CanStopNodes, DESCRIBE_NODE,
     DESCRIBE_PARTITION, DESCRIBE_RAFT_GROUP, DESCRIBE_TOPIC, FAULT_TOLERANCE, FaultTolerance, GROUP_CONFIGS,
@@ -212,7 +216,7 @@ async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>
     }
     if nodes.is_empty() {
         let hint = "add nodes=1,2 or rack=NAME";
-        return Err(Problem::new(400, "no_nodes", "Bad Request", "no node is named", hint).into());
+        return Err(Problem::new(400, NoNodes, "Bad Request", "no node is named", hint).into());
     }
     views::can_stop_nodes(&snapshot, &nodes).map(Json).map_err(|id| unknown(&id.to_string()))
 }
@@ -333,7 +337,7 @@ async fn partition(
         .find(|view| view.topic == topic && number.parse() == Ok(view.partition));
     found.map(Json).ok_or_else(|| {
         let detail = format!("topic {topic} has no partition {}", shown(&number));
-        not_found("unknown_partition", detail, format!("its partitions are 0 to {}", count.saturating_sub(1)))
+        not_found(UnknownPartition, detail, format!("its partitions are 0 to {}", count.saturating_sub(1)))
     })
 }
 
@@ -390,12 +394,12 @@ async fn raft_group(
     if views::is_group(&snapshot, &name) && sees_raft_group(&name) {
         let detail = format!("no leader of the Raft group {name} is responding");
         let hint = "see chronikctl health";
-        return Err(Problem::new(503, "leaderless", "No leader", detail, hint).into());
+        return Err(Problem::new(503, Leaderless, "No leader", detail, hint).into());
     }
     let known: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
     let suggestion = nearest(&name, &known).map(|name| format!("did you mean {name}? ")).unwrap_or_default();
     let hint = format!("{suggestion}see chronikctl raft list");
-    Err(not_found("unknown_group", format!("there is no Raft group {}", shown(&name)), hint))
+    Err(not_found(UnknownGroup, format!("there is no Raft group {}", shown(&name)), hint))
 }
 
 fn cursor_gone() -> ApiError {
@@ -410,7 +414,7 @@ fn cursor_gone() -> ApiError {
 fn unknown_node(id: &str, known: &[i32]) -> ApiError {
     let known: Vec<String> = known.iter().map(ToString::to_string).collect();
     let hint = format!("the nodes are {}", known.join(", "));
-    not_found("unknown_node", format!("there is no node {}", shown(id)), hint)
+    not_found(UnknownNode, format!("there is no node {}", shown(id)), hint)
 }
 
 fn unknown_rack(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
@@ -421,7 +425,7 @@ fn unknown_rack(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
     } else {
         format!("the racks are {}", Vec::from_iter(known).join(", "))
     };
-    not_found("unknown_rack", format!("there is no rack {:?}", shown(name)), hint)
+    not_found(UnknownRack, format!("there is no rack {:?}", shown(name)), hint)
 }
 
 fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
@@ -431,7 +435,7 @@ fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
         Some(name) => format!("did you mean {name}?"),
         None => "see chronikctl topic list".to_owned(),
     };
-    not_found("unknown_topic", format!("there is no topic {}", shown(name)), hint)
+    not_found(UnknownTopic, format!("there is no topic {}", shown(name)), hint)
 }
 
 /// Shortens text from the caller for an error message.
@@ -439,11 +443,11 @@ fn shown(text: &str) -> String {
     text.chars().take(100).collect()
 }
 
-fn not_found(code: &str, detail: String, hint: String) -> ApiError {
+fn not_found(code: ErrorCode, detail: String, hint: String) -> ApiError {
     Problem::new(404, code, "Not Found", detail, hint).into()
 }
 
 pub(super) fn internal(error: &dyn std::fmt::Display) -> ApiError {
     let hint = "report this as a bug in Chronik";
-    Problem::new(500, "internal", "Internal Server Error", error.to_string(), hint).into()
+    Problem::new(500, Internal, "Internal Server Error", error.to_string(), hint).into()
 }

@@ -1,6 +1,7 @@
 //! Query parameters. Unknown ones are rejected, because a misspelt filter must not show everything.
 
 use axum::http::{StatusCode, Uri};
+use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::Problem;
 use chronik_util::nearest;
 
@@ -120,7 +121,7 @@ pub(super) fn check_consistency(query: &Query, snapshot: &ClusterSnapshot) -> Re
     }
     Err(Problem::new(
         503,
-        "no_leader",
+        NoLeader,
         "No metadata leader",
         "the metadata group has no leader, so this node's state may be stale",
         "retry once a majority of the nodes is up, or add ?consistency=stale to read this node's local state",

@@ -12,6 +12,7 @@ use axum::body::{Body, Bytes};
 use axum::http::HeaderName;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode::TooManyStreams;
 use chronik_admin_types::Problem;
 use serde::Serialize;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
@@ -117,7 +118,7 @@ pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Api
     place.filter(|_| places.available_permits() >= reserved).ok_or_else(|| {
         Problem::new(
             503,
-            "too_many_streams",
+            TooManyStreams,
             "Too many streams",
             format!("this node serves {} streams already", MAX_STREAMS - reserved),
             "use another node, or close a dashboard",

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::{NoEarlierValues, NotApplied, NotUndoable, NothingChanged};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AuditAction, audit_action};
 use chronik_history::entry::{Outcome, outcome};
@@ -19,55 +20,51 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
         Err(Box::new(Problem::new(409, code, "Conflict", format!("audit entry {} {why}", change.id), hint)))
     };
     if change.dry_run {
-        return reject("not_applied", "was a dry run", NOTHING_TO_UNDO);
+        return reject(NotApplied, "was a dry run", NOTHING_TO_UNDO);
     }
     match outcome(&change.result) {
         Outcome::Made => {}
         Outcome::Rejected => {
-            return reject("not_applied", &format!("failed with {}", change.result), NOTHING_TO_UNDO);
+            return reject(NotApplied, &format!("failed with {}", change.result), NOTHING_TO_UNDO);
         }
         Outcome::Unknown => {
             let why = format!("has an unknown outcome ({})", change.result);
-            return reject("no_earlier_values", &why, SET_DIRECTLY);
+            return reject(NoEarlierValues, &why, SET_DIRECTLY);
         }
     }
     let Some(exact) = &change.exact else {
         return match alternative(change) {
-            Some(hint) => reject(
-                "not_undoable",
-                &format!("is a {} request, which cannot be undone", change.action),
-                hint,
-            ),
+            Some(hint) => {
+                reject(NotUndoable, &format!("is a {} request, which cannot be undone", change.action), hint)
+            }
             None if change.values.is_empty() && matches!(&*change.action, "topic.alter" | "node.alter") => {
-                reject("nothing_changed", "changed no value", NOTHING_TO_UNDO)
+                reject(NothingChanged, "changed no value", NOTHING_TO_UNDO)
             }
             None => {
                 let why = "has no exact earlier values: the change was made before the cluster reached feature level \
                            12, by a restore or standby, or to a share group";
-                reject("no_earlier_values", why, SET_DIRECTLY)
+                reject(NoEarlierValues, why, SET_DIRECTLY)
             }
         };
     };
     match (exact.undo_action(), &**exact) {
         (Some(action), _) => Ok((exact.clone(), action)),
         (None, ExactChange::TooLarge) => reject(
-            "no_earlier_values",
+            NoEarlierValues,
             "was truncated: its earlier values were too large to record",
             SET_DIRECTLY,
         ),
-        (None, ExactChange::Unknown) => reject(
-            "no_earlier_values",
-            "was written by a newer version",
-            "send the request to an upgraded node",
-        ),
-        (None, _) if adds_partitions(change) => reject("not_undoable", "only added partitions", PARTITIONS),
+        (None, ExactChange::Unknown) => {
+            reject(NoEarlierValues, "was written by a newer version", "send the request to an upgraded node")
+        }
+        (None, _) if adds_partitions(change) => reject(NotUndoable, "only added partitions", PARTITIONS),
         (None, _) if change.action == "config.unset" && !change.values.is_empty() => reject(
-            "not_undoable",
+            NotUndoable,
             "confirmed a change of the nodes' configuration",
             "put the earlier value back into their files, and restart them; chronikctl topic undelete may restore \
              deleted records",
         ),
-        (None, _) => reject("nothing_changed", "changed no value", NOTHING_TO_UNDO),
+        (None, _) => reject(NothingChanged, "changed no value", NOTHING_TO_UNDO),
     }
 }
 
@@ -120,7 +117,7 @@ mod tests {
             let Value::Object(fields) = fields else { panic!() };
             entry.as_object_mut().unwrap().extend(fields);
             let problem = check(&serde_json::from_value(entry).unwrap()).unwrap_err();
-            assert_eq!(problem.code, code, "{problem:?}");
+            assert_eq!(problem.code.as_str(), code, "{problem:?}");
             assert!(format!("{}; {}", problem.detail, problem.hint).contains(text), "{problem:?}");
         }
     }

@@ -15,6 +15,7 @@ use axum::extract::{Path, State};
 use axum::http::{Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
+use chronik_admin_types::ErrorCode::{HistoryUnavailable, UnknownAuditEntry};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_history::entry::is_made;
@@ -65,7 +66,7 @@ async fn undo(
     let request: UndoRequest = read(body).await?;
     let rejected = |error: ApiError| {
         let audit = Audit::new("undo", format!("audit entry {id}"), request.dry_run, request.reason.as_ref());
-        audit.end(error.code());
+        audit.end(error.code().as_str());
         error
     };
     let Some(author) = Ids::node_of(&id) else { return Err(rejected(unknown(&principal))) };
@@ -135,7 +136,7 @@ async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Re
         _ => {
             let (detail, hint) =
                 ("the audit log cannot be read completely now", "see chronikctl health, and try again");
-            Err(Problem::new(503, "history_unavailable", "Service Unavailable", detail, hint).into())
+            Err(Problem::new(503, HistoryUnavailable, "Service Unavailable", detail, hint).into())
         }
     }
 }
@@ -152,5 +153,5 @@ fn unknown(principal: &Principal) -> ApiError {
             "chronikctl events -o json shows ids; undoing a change of ACLs requires the role admin",
         )
     };
-    Problem::new(404, "unknown_audit_entry", "Not Found", detail, hint).into()
+    Problem::new(404, UnknownAuditEntry, "Not Found", detail, hint).into()
 }

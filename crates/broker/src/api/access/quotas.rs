@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_admin_types::v1::{QuotaEntity, QuotaView};
 use chronik_quota::{Entity, Limits, QuotaChange};
 
@@ -53,5 +54,5 @@ pub(in crate::api) fn quota_changes(
 }
 
 fn invalid_quota(error: impl std::error::Error) -> ServiceError {
-    invalid("invalid_request", error.to_string(), "see chronikctl quota set --help")
+    invalid(InvalidRequest, error.to_string(), "see chronikctl quota set --help")
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_admin_types::v1::UserView;
 use chronik_util::blocking::compute;
 use chronik_util::now_ms;
@@ -135,7 +136,7 @@ pub(in crate::api) async fn hashed(
         || Err("the node is stopping".to_owned()),
         |(made, _)| made.map_err(|error| error.to_string()),
     );
-    made.map_err(|why| invalid("invalid_request", why, "choose another name or password"))
+    made.map_err(|why| invalid(InvalidRequest, why, "choose another name or password"))
 }
 
 /// The stored credentials for a new password, one for each SCRAM mechanism.

@@ -5,6 +5,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use chronik_admin_types::ErrorCode::{NoToken, ProviderUnavailable, TooManyFailures};
 use chronik_login::{Login, LoginError};
 use chronik_util::text_file;
 use reqwest::RequestBuilder;
@@ -88,7 +89,7 @@ impl super::AdminClient {
         problem: &Problem,
     ) -> Result<Option<Secret>, Box<Problem>> {
         match sent {
-            Secret::Token(token) if problem.status == 401 || problem.code == "too_many_failures" => {
+            Secret::Token(token) if problem.status == 401 || problem.code == TooManyFailures => {
                 Ok(Some(self.secret_other_than(node, Some(&token.0)).await?).filter(|secret| secret != sent))
             }
             _ => Ok(None),
@@ -120,12 +121,12 @@ impl super::AdminClient {
 }
 
 fn no_token(detail: String, hint: &str) -> Problem {
-    Problem::new(401, "no_token", NO_TOKEN, detail, hint)
+    Problem::new(401, NoToken, NO_TOKEN, detail, hint)
 }
 
 fn login_problem(error: LoginError) -> Problem {
     if error.is_transient() {
-        return Problem::new(503, "provider_unavailable", NO_TOKEN, error.to_string(), error.remedy());
+        return Problem::new(503, ProviderUnavailable, NO_TOKEN, error.to_string(), error.remedy());
     }
     no_token(error.to_string(), error.remedy())
 }

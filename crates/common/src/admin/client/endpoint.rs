@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::v1::{
     ADD_NODE, DRAIN_NODE, Endpoint, HttpMethod, MOVE_REPLICAS, REBALANCE, REMOVE_NODE, REPLACE_NODE,
     UNDRAIN_NODE, VERIFY_LINK,
@@ -86,7 +87,7 @@ impl AdminClient {
         query: &Query<'_>,
     ) -> Result<R, AdminError> {
         match self.fetch_current(endpoint, names, query).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == "no_leader" => {
+            Err(AdminError::Refused { problem, .. }) if problem.code == NoLeader => {
                 let stale = [query, &[("consistency", "stale".to_owned())]].concat();
                 let response = self.fetch_current(endpoint, names, &stale).await?;
                 self.stale.store(true, Ordering::Relaxed);

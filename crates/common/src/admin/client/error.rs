@@ -2,7 +2,7 @@
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
 use crate::admin::Problem;
-use chronik_admin_types::v1::ACL_DENIED;
+use chronik_admin_types::ErrorCode::{AclDenied, NoLeader, Starting, UnboundKeyRequired};
 
 /// A failed attempt to reach one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -120,7 +120,7 @@ fn describe_problem(
     verdict: &str,
     Problem { status, code, title, detail, hint, .. }: &Problem,
 ) -> String {
-    if title == NO_TOKEN || [ACL_DENIED, "unbound_key_required"].contains(&code.as_str()) {
+    if title == NO_TOKEN || matches!(code, AclDenied | UnboundKeyRequired) {
         format!("{detail}; {hint}")
     } else if title == TOKEN_REJECTED || *status == 403 {
         format!("{url} rejected the request: {detail}; {hint}")
@@ -144,7 +144,7 @@ fn retried(error: Option<&AdminError>) -> String {
 impl AdminError {
     /// Whether the only nodes that responded do not serve yet.
     pub fn is_starting(&self) -> bool {
-        matches!(self, Self::Refused { problem, .. } if problem.code == "starting")
+        matches!(self, Self::Refused { problem, .. } if problem.code == Starting)
     }
 
     /// Chooses between this error and that of an earlier node: the earlier one, unless only this node serves.
@@ -155,7 +155,7 @@ impl AdminError {
     /// Whether no node can make any change now.
     pub fn is_unavailable(&self) -> bool {
         match self {
-            Self::Refused { problem, .. } => problem.code == "no_leader" || self.is_starting(),
+            Self::Refused { problem, .. } => problem.code == NoLeader || self.is_starting(),
             other => matches!(other, Self::Unreachable(_)),
         }
     }

@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::ProxyLimit;
 use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
@@ -118,7 +119,7 @@ fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8])
         None if status == StatusCode::PAYLOAD_TOO_LARGE => {
             let detail = "a proxy or load balancer limits the size of requests";
             let hint = "raise its limit, which nginx calls client_max_body_size";
-            let problem = Box::new(Problem::new(413, "proxy_limit", "Request too large", detail, hint));
+            let problem = Box::new(Problem::new(413, ProxyLimit, "Request too large", detail, hint));
             Reply::Problem { url, problem }
         }
         None => Reply::Strange(AdminError::BadAnswer { url, reason: format!("HTTP status {status}") }),

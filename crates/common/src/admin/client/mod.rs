@@ -32,6 +32,7 @@ mod v1;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
+use chronik_admin_types::ErrorCode::{self, KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
 use chronik_admin_types::v1::{
     ADD_NODE, BOUND_HEADER, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards,
     LIST_OPERATIONS, MEMBERS, NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
@@ -67,7 +68,7 @@ pub use v1::{NodeBundle, Query};
 
 /// Problem codes with which a node says that it has changed nothing, so that the change may be sent again: to another
 /// node, or to the same one later.
-const NOTHING_DONE: [&str; 4] = ["no_leader", "starting", "key_unknown", "token_keys_unknown"];
+const NOTHING_DONE: [ErrorCode; 4] = [NoLeader, Starting, KeyUnknown, TokenKeysUnknown];
 
 /// Asks the nodes of one cluster.
 #[derive(Debug, Clone)]
@@ -338,7 +339,7 @@ impl AdminClient {
 }
 
 fn did_nothing(problem: &Problem) -> bool {
-    problem.status == 503 && NOTHING_DONE.contains(&problem.code.as_str())
+    problem.status == 503 && NOTHING_DONE.contains(&problem.code)
 }
 
 fn refusal(url: String, problem: Box<Problem>) -> AdminError {

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     Endpoint, NEW_PRODUCER, ProducerInfo, ProducerRequest, READ_RECORDS, RECORD_OFFSETS, ReadRecordsRequest,
     RecordOffsets, RecordOffsetsRequest, RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
@@ -91,7 +92,7 @@ impl AdminClient {
                         unreachable.push(attempt);
                         continue;
                     }
-                    Reply::Problem { url, mut problem } if problem.code == "not_found" => {
+                    Reply::Problem { url, mut problem } if problem.code == NotFound => {
                         problem.detail = "this node's version cannot read or write records".into();
                         problem.hint = "upgrade it, or use another node".into();
                         outdated = outdated.or(Some(AdminError::Refused { url, problem }));

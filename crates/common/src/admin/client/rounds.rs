@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{Starting, TokenKeysUnknown};
 use chronik_util::retry::Backoff;
 use reqwest::header::{HeaderMap, SERVER, VIA};
 use tokio::time::Instant;
@@ -33,10 +34,10 @@ impl Rounds {
     pub(super) fn note<T>(&mut self, reply: &Reply<T>, headers: &HeaderMap) {
         self.may_recover |= match reply {
             Reply::GatewayError(_) => true,
-            Reply::Problem { problem, .. } if problem.code == "token_keys_unknown" => true,
+            Reply::Problem { problem, .. } if problem.code == TokenKeysUnknown => true,
             // A node sends neither header.
             Reply::Problem { problem, .. } => {
-                problem.code == "starting" && (headers.contains_key(SERVER) || headers.contains_key(VIA))
+                problem.code == Starting && (headers.contains_key(SERVER) || headers.contains_key(VIA))
             }
             Reply::Received(_) | Reply::NotSent(_) | Reply::Lost(_) | Reply::Strange(_) => false,
         };
@@ -59,7 +60,7 @@ mod tests {
         let attempt = || Attempt { url: "http://a:1".into(), cause: "cause".into() };
         let problem = |code: &str| Reply::<()>::Problem {
             url: "http://a:1".into(),
-            problem: Box::new(Problem::new(503, code, "", "", "")),
+            problem: Box::new(Problem::new(503, code.into(), "", "", "")),
         };
         let (direct, mut proxied) = (HeaderMap::new(), HeaderMap::new());
         proxied.insert(SERVER, "nginx".parse().unwrap());

@@ -1,5 +1,6 @@
 //! The calls for node settings that are changed at run time.
 
+use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     ALTER_SETTINGS, AlterSettingsRequest, LIST_SETTINGS, LiveSettings, SettingsReport,
 };
@@ -28,7 +29,7 @@ impl AdminClient {
 pub(crate) fn too_old_for(feature: &str) -> impl FnOnce(AdminError) -> AdminError {
     move |mut error| {
         if let AdminError::Refused { problem, .. } = &mut error
-            && problem.code == "not_found"
+            && problem.code == NotFound
         {
             problem.detail = format!("this node's version does not support {feature}");
             problem.hint = "upgrade the node, or use a newer one with --admin".into();

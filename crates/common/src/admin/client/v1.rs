@@ -7,6 +7,7 @@
 use std::fmt::Write;
 use std::sync::atomic::Ordering;
 
+use chronik_admin_types::ErrorCode::RestoreRunning;
 use chronik_admin_types::v1::{
     ABORT_TRANSACTION, ALTER_QUOTA, ALTER_TOPIC, ARCHIVED_CLUSTERS, AbortTransactionRequest,
     AbortedTransaction, Acls, AlterQuotaRequest, AlterTopicRequest, ArchivedClusters, BACKUP_STATUS,
@@ -173,7 +174,7 @@ impl AdminClient {
     ) -> Result<A, AdminError> {
         loop {
             match self.send(endpoint, [], request).await {
-                Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
+                Err(AdminError::Refused { problem, .. }) if problem.code == RestoreRunning => {}
                 response => return response,
             }
         }

@@ -1,5 +1,6 @@
 //! Why a command could not do what it was asked.
 
+use chronik_admin_types::ErrorCode;
 use serde::Serialize;
 
 use super::present::structured;
@@ -33,7 +34,7 @@ pub enum CommandError {
         /// What happened, and what to do.
         text: String,
         /// A stable code for programs.
-        code: &'static str,
+        code: ErrorCode,
         /// The exit code.
         exit_code: u8,
     },
@@ -77,23 +78,20 @@ impl CommandError {
     /// Returns the problem that a node reported. An error that did not come from a node gets the same form, with status
     /// 0.
     fn problem(&self) -> ProblemView {
-        let own = |code: &str| Problem {
-            status: 0,
-            ..Problem::new(0, code, "The command failed", self.to_string(), "")
-        };
+        let own = |code| Problem::new(0, code, "The command failed", self.to_string(), "");
         let problem = match self {
             Self::Admin(AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. }) => {
                 Problem::clone(problem)
             }
-            Self::Admin(AdminError::Unreachable(_)) => own("unreachable"),
-            Self::Admin(AdminError::BadAnswer { .. }) => own("bad_answer"),
-            Self::Admin(AdminError::AnswerLost { .. }) => own("answer_lost"),
-            Self::Config(_) => own("bad_configuration"),
-            Self::Usage(_) => own("usage"),
-            Self::NoKey(_) => own("no_key"),
-            Self::NotConfirmed(_) => own("not_confirmed"),
-            Self::Foreign { code, .. } => own(code),
-            Self::Internal(_) => own("internal"),
+            Self::Admin(AdminError::Unreachable(_)) => own(ErrorCode::Unreachable),
+            Self::Admin(AdminError::BadAnswer { .. }) => own(ErrorCode::BadAnswer),
+            Self::Admin(AdminError::AnswerLost { .. }) => own(ErrorCode::AnswerLost),
+            Self::Config(_) => own(ErrorCode::BadConfiguration),
+            Self::Usage(_) => own(ErrorCode::Usage),
+            Self::NoKey(_) => own(ErrorCode::NoKey),
+            Self::NotConfirmed(_) => own(ErrorCode::NotConfirmed),
+            Self::Foreign { code, .. } => own(code.clone()),
+            Self::Internal(_) => own(ErrorCode::Internal),
         };
         ProblemView { problem, exit_code: self.exit_code() }
     }

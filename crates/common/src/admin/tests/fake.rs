@@ -31,7 +31,7 @@ impl Reply {
     }
 
     pub(super) fn problem(status: u16, code: &str) -> Self {
-        let problem = Problem::new(status, code, "Title", "the detail", "the hint");
+        let problem = Problem::new(status, code.into(), "Title", "the detail", "the hint");
         Self::Respond(status, serde_json::to_string(&problem).unwrap())
     }
 }

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
+use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::{
-    ACL_DENIED, Acls, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, TopicDefinition,
-    TopicDetail,
+    Acls, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, TopicDefinition, TopicDetail,
 };
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::units::grouped;
@@ -37,7 +37,7 @@ pub(super) async fn read(
 /// it may not read are left out, and their names are returned.
 pub(super) async fn read_all(client: &AdminClient) -> Result<(State, Vec<&'static str>), CommandError> {
     let (state, forbidden) = read_permitted(client, &Section::ALL, |_, _| true).await?;
-    if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != ACL_DENIED) {
+    if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != ErrorCode::AclDenied) {
         return Err(forbidden_error(&state, &forbidden));
     }
     Ok((state, forbidden.into_iter().map(|(section, _)| section).collect()))
@@ -89,11 +89,11 @@ fn forbidden_error(state: &State, forbidden: &Forbidden) -> CommandError {
     let only =
         if readable.is_empty() { String::new() } else { format!(", or pass --only {}", readable.join(",")) };
     let names = forbidden.iter().map(|(section, _)| *section).collect::<Vec<_>>().join(", ");
-    let text = match forbidden.iter().find(|(_, problem)| problem.code == ACL_DENIED) {
+    let text = match forbidden.iter().find(|(_, problem)| problem.code == ErrorCode::AclDenied) {
         Some((_, it)) => format!("this API key may not read {names}: {}; {}{only}", it.detail, it.hint),
         None => format!("this API key may not read {names}; use a key with the role admin{only}"),
     };
-    CommandError::Foreign { text, code: "forbidden", exit_code: 4 }
+    CommandError::Foreign { text, code: ErrorCode::Forbidden, exit_code: 4 }
 }
 
 /// Returns the Streams applications that use these topics, or `None` if some may be missing.
@@ -123,10 +123,10 @@ pub(super) async fn hidden_topics(
         let reason = match response {
             Ok(_) => "exists, but its settings are hidden; ask for describe_configs on it, or remove it from the file"
                 .to_owned(),
-            Err(AdminError::Unauthorized { problem, .. }) if problem.code == ACL_DENIED => {
+            Err(AdminError::Unauthorized { problem, .. }) if problem.code == ErrorCode::AclDenied => {
                 format!("cannot be compared, because {}; {}", problem.detail, problem.hint)
             }
-            Err(AdminError::Refused { problem, .. }) if problem.code == "unknown_topic" => continue,
+            Err(AdminError::Refused { problem, .. }) if problem.code == ErrorCode::UnknownTopic => continue,
             Err(error) => return Err(error),
         };
         hidden.insert(name, reason);
@@ -174,7 +174,7 @@ async fn one_by_one(
         match detail {
             Ok(detail) => drop(topics.insert(detail.summary.topic.clone(), topic(detail))),
             // It was deleted after it was listed.
-            Err(AdminError::Refused { problem, .. }) if problem.code == "unknown_topic" => {}
+            Err(AdminError::Refused { problem, .. }) if problem.code == ErrorCode::UnknownTopic => {}
             Err(error) => return Err(error),
         }
     }
@@ -220,7 +220,7 @@ pub(super) async fn all_acls(
                 grouped(listed.count),
                 grouped(listed.acls.len() as u64),
             );
-            return Err(CommandError::Foreign { text, code: "too_many_acls", exit_code: 1 });
+            return Err(CommandError::Foreign { text, code: ErrorCode::TooManyAcls, exit_code: 1 });
         };
         queries.extend(values.iter().map(|value| [&query[..], &[(*name, value.clone())]].concat()));
     }

@@ -21,6 +21,7 @@ mod tests;
 use std::io::{self, IsTerminal, Read};
 use std::path::PathBuf;
 
+use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::screen::{visible, width};
@@ -175,7 +176,7 @@ impl ApplyArgs {
         let mut plan = source.plan(call, &file, &client).await?;
         if client.was_stale() {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
-            return Err(CommandError::Foreign { text, code: "no_leader", exit_code: 1 });
+            return Err(CommandError::Foreign { text, code: NoLeader, exit_code: 1 });
         }
         let sender = Sender { client: &client, reason: change.intent.reason.clone() };
         sender.dry_run(&mut plan, &file).await?;

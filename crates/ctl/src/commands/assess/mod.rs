@@ -21,6 +21,7 @@ use std::fs::File;
 use std::io::BufReader;
 use std::path::PathBuf;
 
+use chronik_admin_types::ErrorCode::{BadAnswer, Refused, Unauthorized, Unreachable};
 use chronik_client::{Failure, Security};
 use chronik_common::admin::command::{CommandError, Output, Report, present};
 use clap::Args;
@@ -122,24 +123,22 @@ impl AssessArgs {
 fn error(address: &str, failure: &Failure) -> CommandError {
     let (exit_code, code, remedy) = match failure {
         Failure::Unreachable(_) | Failure::Late(_) => {
-            (3, "unreachable", "check that a broker is running there and is reachable from this machine")
+            (3, Unreachable, "check that a broker is running there and is reachable from this machine")
         }
-        Failure::Tls => (4, "unauthorized", "give --tls"),
+        Failure::Tls => (4, Unauthorized, "give --tls"),
         Failure::Untrusted(_) => (
             4,
-            "unauthorized",
+            Unauthorized,
             "check the port, that the broker's certificate names its host, that --ca-file contains its CA, and that the broker trusts any --cert-file",
         ),
-        Failure::Login => (4, "unauthorized", "specify a user with --user"),
+        Failure::Login => (4, Unauthorized, "specify a user with --user"),
         Failure::AuthenticationFailed(_) | Failure::Credentials(_) => {
-            (4, "unauthorized", "check --user, --sasl and the password")
+            (4, Unauthorized, "check --user, --sasl and the password")
         }
-        Failure::Closed | Failure::Strange(_) => (
-            1,
-            "bad_answer",
-            "check that this is a Kafka client port, and whether it requires --tls or --user",
-        ),
-        Failure::Refused(_) => (1, "refused", "see the log of that broker"),
+        Failure::Closed | Failure::Strange(_) => {
+            (1, BadAnswer, "check that this is a Kafka client port, and whether it requires --tls or --user")
+        }
+        Failure::Refused(_) => (1, Refused, "see the log of that broker"),
     };
     let text = format!("{address} cannot be assessed: {failure}; {remedy}");
     CommandError::Foreign { text, code, exit_code }

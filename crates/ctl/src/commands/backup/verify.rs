@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::ErrorCode::{NotFound, UnknownPartition, UnknownTopic};
 use chronik_admin_types::v1::{LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::{bytes, count, grouped};
@@ -82,8 +83,7 @@ impl VerifyArgs {
             match verify_topic(&client, summary.topic, summary.partitions).await {
                 // The topic was deleted after the listing, and perhaps created again with fewer partitions.
                 Err(AdminError::Refused { problem, .. })
-                    if self.topic.is_none()
-                        && matches!(&*problem.code, "unknown_topic" | "unknown_partition") => {}
+                    if self.topic.is_none() && matches!(problem.code, UnknownTopic | UnknownPartition) => {}
                 topic => topics.push(topic?),
             }
         }
@@ -146,7 +146,7 @@ async fn verify_metadata(client: &AdminClient) -> Result<Option<VerifiedMetadata
     let (mut verified, mut next) = (VerifiedMetadata::default(), Some(String::new()));
     while let Some(after) = next {
         let step = match client.fetch(&VERIFY_BACKUP_METADATA, [], &[("after", after)]).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == "not_found" => return Ok(None),
+            Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => return Ok(None),
             step => step?,
         };
         verified.lacks_settings = step.lacks_settings;

@@ -4,6 +4,7 @@
 
 use std::path::PathBuf;
 
+use chronik_admin_types::ErrorCode::{LoginFile, NoToken, ProviderUnavailable, Usage};
 use chronik_admin_types::v1::LIST_NODES;
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -171,10 +172,10 @@ fn chosen(call: &Call<'_>, contexts: &Contexts, name: Option<&str>) -> Result<In
 
 fn failed(error: LoginError) -> CommandError {
     let (code, exit_code) = match error {
-        LoginError::Settings(_) => ("usage", 2),
-        LoginError::Unavailable { .. } => ("provider_unavailable", 1),
-        LoginError::Busy | LoginError::File { .. } => ("login_file", 1),
-        _ => ("no_token", 4),
+        LoginError::Settings(_) => (Usage, 2),
+        LoginError::Unavailable { .. } => (ProviderUnavailable, 1),
+        LoginError::Busy | LoginError::File { .. } => (LoginFile, 1),
+        _ => (NoToken, 4),
     };
     CommandError::Foreign { text: format!("{error}; {}", error.remedy()), code, exit_code }
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
+use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     CompareLinkRequest, LinkComparison, LinkVerdict, LinkVerification, LinkedTopicView, VerifyLinkRequest,
 };
@@ -83,7 +84,7 @@ impl VerifyArgs {
                     comparisons.push(comparison);
                     continue;
                 }
-                Err(AdminError::Refused { problem, .. }) if problem.code == "not_found" => {
+                Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => {
                     "the node is too old; upgrade it".to_owned()
                 }
                 Err(AdminError::Refused { problem, .. }) if problem.status >= 500 => problem.detail,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::OperationRunning;
 use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
 use chronik_common::admin::{AdminClient, AdminError, OperationView, RemoveNodeRequest};
 use chronik_util::input::seconds;
@@ -119,9 +120,7 @@ impl ScaleDownArgs {
         let request = RemoveNodeRequest { node_id, force: false, dry_run, reason };
         loop {
             match retried(|| client.remove_node(&request)).await {
-                Err(AdminError::Refused { problem, .. })
-                    if problem.code == "operation_running" && !dry_run =>
-                {
+                Err(AdminError::Refused { problem, .. }) if problem.code == OperationRunning && !dry_run => {
                     let operations = retried(|| client.operations()).await?.operations;
                     match operations.into_iter().find(|operation| !operation.state.is_finished()) {
                         Some(running) => return Ok((running, false)),

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
 use chronik_admin_types::v1::{NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::units::{count, grouped};
@@ -133,11 +134,11 @@ impl Failure {
         let Some(error) = error else { return lines };
         let (code, message) = match &error {
             AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. } => {
-                (problem.code.clone(), format!("{}; {}", problem.detail, problem.hint))
+                (problem.code.to_string(), format!("{}; {}", problem.detail, problem.hint))
             }
-            AdminError::Unreachable(_) => ("unreachable".into(), error.to_string()),
+            AdminError::Unreachable(_) => (Unreachable.to_string(), error.to_string()),
             AdminError::AnswerLost { .. } | AdminError::BadAnswer { .. } => {
-                ("answer_lost".into(), cause(&error))
+                (AnswerLost.to_string(), cause(&error))
             }
         };
         Self { code, message, exit_code: error.exit_code(), ..lines }

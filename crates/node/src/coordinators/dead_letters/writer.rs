@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::{DeadLetterTopic, InvalidRecords, PartitionUnavailable};
 use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordView, WriteRecordsRequest};
 use chronik_log::share::Archiving;
 use chronik_metadata::{DEAD_LETTERS_ENABLE, MetadataImage, Topic, max_message_bytes};
@@ -94,7 +95,7 @@ impl Writer {
             let batch: Vec<_> = pending.drain(..len).collect();
             match (append(letters.drain(..len).collect()).await, &*batch) {
                 // A copy that the topic can never take must not stop the group. The headers lead to the original.
-                (Err(error), [(offset, range)]) if error.code == "invalid_records" => {
+                (Err(error), [(offset, range)]) if error.code == InvalidRecords => {
                     let original = timestamps.get(offset).copied().map(without_content);
                     append(vec![origin.letter(*offset, range, original)]).await.map_err(|_| error.clone())?;
                     let Origin { group, topic, partition, .. } = origin;
@@ -122,7 +123,7 @@ impl Writer {
         let rules = Rules::new(&self.context.config, image, authorizer.as_deref());
         rules.denial(origin.group, [origin.topic]).map_or(Ok(()), |denial| {
             let remedy = "grant that right, or set the group's errors.deadletterqueue.topic.name again as a principal that has it";
-            Err(conflict("dead_letter_topic", denial, remedy))
+            Err(conflict(DeadLetterTopic, denial, remedy))
         })
     }
 
@@ -163,7 +164,7 @@ impl Writer {
         pending.retain(|(offset, _)| *offset < page.next_offset);
         if pending.is_empty() {
             let detail = format!("offset {first} of {}-{} cannot be read", origin.topic, origin.partition);
-            return Err(unavailable("partition_unavailable", detail, "see chronikctl health"));
+            return Err(unavailable(PartitionUnavailable, detail, "see chronikctl health"));
         }
         Ok(page.records.into_iter().map(|record| (record.offset, record)).collect())
     }
@@ -222,5 +223,5 @@ async fn finish(
     let runs = records.chunk_by(|a, b| a.0 + 1 == b.0);
     let offsets: Vec<_> = runs.map(|run| run[0].0..run[0].0 + run.len() as i64).collect();
     let finished = source.finish_archiving(group, &offsets).await;
-    finished.map_err(|error| unavailable("partition_unavailable", error.to_string(), "see chronikctl health"))
+    finished.map_err(|error| unavailable(PartitionUnavailable, error.to_string(), "see chronikctl health"))
 }

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::acl_view::AclView;
 use chronik_acl::ResourceType;
-use chronik_admin_types::v1::{ACL_DENIED, AlterGroupRequest, AlteredGroup, ChangedValue};
+use chronik_admin_types::ErrorCode::{AclDenied, DeadLetterLoop, DeadLetterRights, InvalidConfig};
+use chronik_admin_types::v1::{AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_kafka::backend::{ConfigChange, ConfigOp, Failure, Identity};
 use chronik_metadata::group_overrides;
 use kafka_protocol::error::ResponseError;
@@ -75,11 +76,7 @@ impl ConsumerGroups {
         has_record_rights: bool,
     ) -> Result<AlteredGroup, ServiceError> {
         let rejected = |failure: Failure| {
-            invalid(
-                "invalid_config",
-                failure.message.unwrap_or_default(),
-                "see chronikctl group alter --help",
-            )
+            invalid(InvalidConfig, failure.message.unwrap_or_default(), "see chronikctl group alter --help")
         };
         group_config::check_id(&group).map_err(rejected)?;
         let image = self.context.current_image().await?;
@@ -92,7 +89,7 @@ impl ConsumerGroups {
             && !has_record_rights
         {
             let cause = "with ACLs, a key needs records:read and records:write to configure dead letters";
-            return Err(conflict("dead_letter_rights", cause, "use such a key, or kafka-configs"));
+            return Err(conflict(DeadLetterRights, cause, "use such a key, or kafka-configs"));
         }
         if let Some((view, requested)) = bound {
             changes = self.authorized(&view, &group, requested).await?;
@@ -110,7 +107,7 @@ impl ConsumerGroups {
             }
         }
         if let Some(cause) = self.new_loop(&group, &after, &sources).await? {
-            return Err(conflict("dead_letter_loop", cause, LOOP_REMEDY));
+            return Err(conflict(DeadLetterLoop, cause, LOOP_REMEDY));
         }
         let after = self.topics.store_group_config(group.clone(), changes, dry_run).await?;
         let sees_topic = |topic: &str| crate::base::acl_view::is_allowed(|view| view.sees_topic(topic));
@@ -145,7 +142,7 @@ impl ConsumerGroups {
                 .missing_for(&who, group, &sources, &changes)
                 .and_then(|right| Some(view.remedy(right.operation, ResourceType::Topic, &right.topic?)))
                 .unwrap_or_else(|| "ask an administrator to make the change".to_owned());
-            ServiceError::new(ErrorKind::Forbidden, ACL_DENIED, failure.message.unwrap_or_default(), remedy)
+            ServiceError::new(ErrorKind::Forbidden, AclDenied, failure.message.unwrap_or_default(), remedy)
         })?;
         Ok(changes)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::CoordinatorUnavailable;
 use chronik_cluster::calls::Timeouts;
 use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_raft::GroupId;
@@ -28,7 +29,7 @@ impl ConsumerGroups {
         offsets: Vec<Offset>,
         is_last: bool,
     ) -> Result<bool, ServiceError> {
-        let failed = |cause: String| unavailable("coordinator_unavailable", cause, "see chronikctl health");
+        let failed = |cause: String| unavailable(CoordinatorUnavailable, cause, "see chronikctl health");
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| failed(error.to_string()))?;
         let query = GroupQuery::CopyOffsets(group.to_owned(), offsets, is_last);
         match self.query_for_link(group, query).await.map_err(failed)? {

@@ -4,6 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::base::acl_view::AclView;
+use chronik_admin_types::ErrorCode::{
+    ChangedSince, FeatureLevelTooLow, InvalidRequest, NothingCommitted, UnknownGroup,
+};
 use chronik_admin_types::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
 };
@@ -65,7 +68,7 @@ impl ConsumerGroups {
                 self.add_start_offsets(&mut report, topics).await?;
                 Ok(Some(report))
             }
-            Err(error) if error.code != "unknown_group" => Err(error),
+            Err(error) if error.code != UnknownGroup => Err(error),
             Err(_) if may_create && !group.is_empty() => Ok(None),
             Err(error) => {
                 let remedy = format!("{}; to create the group, name its topics with --topic", error.remedy);
@@ -99,7 +102,7 @@ impl ConsumerGroups {
     ) -> Result<OffsetsReport, ServiceError> {
         if source == group || group.is_empty() {
             let detail = "the target group must have a name, and must differ from the source";
-            return Err(invalid("invalid_request", detail, "name another group to copy the offsets to"));
+            return Err(invalid(InvalidRequest, detail, "name another group to copy the offsets to"));
         }
         let image = self.context.metadata.image();
         let (offsets, finished) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
@@ -150,7 +153,7 @@ impl ConsumerGroups {
                 image.level()
             );
             return Err(conflict(
-                "feature_level_too_low",
+                FeatureLevelTooLow,
                 detail,
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
@@ -169,7 +172,7 @@ impl ConsumerGroups {
             let is_partial = place.is_empty() && AclView::current().is_some();
             let place = if is_partial { " in the topics that the caller may describe" } else { place };
             let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
-            conflict("nothing_committed", detail, "see chronikctl group describe")
+            conflict(NothingCommitted, detail, "see chronikctl group describe")
         };
         if let Some(topics) = topics {
             let wanted: BTreeSet<String> = topics.into_iter().collect();
@@ -200,7 +203,7 @@ impl ConsumerGroups {
                 image.level()
             );
             return Err(conflict(
-                "feature_level_too_low",
+                FeatureLevelTooLow,
                 detail,
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
@@ -219,7 +222,7 @@ impl ConsumerGroups {
                 } else {
                     format!("the offset of {partition} has changed since: expected {expected}, found {found}")
                 };
-                return Err(conflict("changed_since", detail, "use chronikctl group reset-offsets"));
+                return Err(conflict(ChangedSince, detail, "use chronikctl group reset-offsets"));
             }
             OffsetsReply::Fetched(_) | OffsetsReply::Subscribed => return Err(no_coordinator()),
         };

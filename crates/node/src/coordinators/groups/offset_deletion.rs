@@ -1,5 +1,6 @@
 //! Deletes the committed offsets of a group in one topic for an operator, under the rules of Kafka's `OffsetDelete`.
 
+use chronik_admin_types::ErrorCode::{FeatureLevelTooLow, GroupSubscribed, NothingCommitted};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
 use chronik_history::{ExactChange, exact};
 use chronik_metadata::OFFSET_DELETION_LEVEL;
@@ -24,14 +25,14 @@ impl ConsumerGroups {
                 image.level()
             );
             return Err(conflict(
-                "feature_level_too_low",
+                FeatureLevelTooLow,
                 detail,
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         if report.is_share_group {
             let detail = format!("group '{name}' is a share group, which has no committed offsets");
-            return Err(conflict("nothing_committed", detail, "use kafka-share-groups --delete-offsets"));
+            return Err(conflict(NothingCommitted, detail, "use kafka-share-groups --delete-offsets"));
         }
         // The leaders are queried first, so that no delay separates the change from its audit entry.
         let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
@@ -41,13 +42,13 @@ impl ConsumerGroups {
                 OffsetsReply::Revised(revision) if revision.topics.is_empty() => {
                     let topic = &topic_named(&image, &topic)?.name;
                     let detail = format!("group '{name}' has no committed offsets in topic {topic}");
-                    return Err(conflict("nothing_committed", detail, "see chronikctl group describe"));
+                    return Err(conflict(NothingCommitted, detail, "see chronikctl group describe"));
                 }
                 OffsetsReply::Revised(revision) => revision,
                 OffsetsReply::Subscribed => {
                     let detail = format!("a member of group '{name}' is subscribed to topic {topic}");
                     let remedy = "remove the topic from the consumers' subscription, or stop them";
-                    return Err(conflict("group_subscribed", detail, remedy));
+                    return Err(conflict(GroupSubscribed, detail, remedy));
                 }
                 OffsetsReply::Fetched(_) | OffsetsReply::ChangedSince { .. } => return Err(no_coordinator()),
             };

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{CoordinatorUnavailable, GroupNotEmpty, UnstableOffsets};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::{GroupReport, Position, Reader, SteeringError};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS};
@@ -168,7 +169,7 @@ impl ConsumerGroups {
             UnstableOffsetCommit => {
                 let detail = format!("an open transaction has offsets of group '{}'", shortened(group));
                 let remedy = "see chronikctl transaction list, and try again when it has ended";
-                unavailable("unstable_offsets", detail, remedy)
+                unavailable(UnstableOffsets, detail, remedy)
             }
             _ => no_coordinator(),
         })
@@ -237,7 +238,7 @@ pub(super) fn require_empty(report: &GroupReport) -> Result<(), ServiceError> {
 fn not_empty(group: &str) -> ServiceError {
     let detail = format!("group '{group}' has members");
     conflict(
-        "group_not_empty",
+        GroupNotEmpty,
         detail,
         "stop its consumers and wait until their sessions have expired; with group.protocol=consumer or in a share group, reset-offsets --live works while they run",
     )
@@ -246,5 +247,5 @@ fn not_empty(group: &str) -> ServiceError {
 pub(super) fn no_coordinator() -> ServiceError {
     let detail = "the group coordinator is not responding";
     let hint = "see chronikctl health for partitions of __consumer_offsets without a leader, and try again";
-    unavailable("coordinator_unavailable", detail, hint)
+    unavailable(CoordinatorUnavailable, detail, hint)
 }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
     GroupInfo, GroupList, GroupMember, GroupPartition, GroupSummary, MemberTasks, StreamsDetail, Subtopology,
 };
@@ -189,7 +190,7 @@ impl ConsumerGroups {
         let mut names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
         names.retain(|name| crate::base::acl_view::is_allowed(|view| view.sees_group(name)));
         let detail = format!("group '{}' does not exist", shortened(group));
-        unknown("unknown_group", detail, nearest(group, &names), "chronikctl group list")
+        unknown(UnknownGroup, detail, nearest(group, &names), "chronikctl group list")
     }
 }
 

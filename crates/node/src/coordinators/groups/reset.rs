@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, NothingCommitted};
 use chronik_admin_types::v1::{OffsetChange, OffsetsReport, ResetOffsetsRequest, ResetTo};
 use chronik_cluster::calls::Timeouts;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
@@ -73,11 +74,7 @@ impl ConsumerGroups {
             let Some(Destination { offset, out_of_range }) = destination(to, one.committed, known, found?)
             else {
                 let detail = format!("group '{group}' has no committed offset for {name} to shift");
-                return Err(conflict(
-                    "nothing_committed",
-                    detail,
-                    "reset it to earliest, latest or an offset",
-                ));
+                return Err(conflict(NothingCommitted, detail, "reset it to earliest, latest or an offset"));
             };
             changes.push(OffsetChange {
                 topic: one.topic,
@@ -109,7 +106,7 @@ impl ConsumerGroups {
             Ok(found) => Ok((found.offset >= 0).then_some(found.offset)),
             Err(e) => {
                 let detail = format!("the offset in {}-{} was not found: {e}", one.topic, one.partition);
-                Err(unavailable("leaderless", detail, "see chronikctl health, and try again"))
+                Err(unavailable(Leaderless, detail, "see chronikctl health, and try again"))
             }
         }
     }
@@ -141,7 +138,7 @@ pub(super) fn selection(
         (Some([topic]), Some(partitions)) => partitions.iter().map(|p| (topic.as_str(), *p)).collect(),
         (_, Some(_)) => {
             let detail = "partitions can be specified only with exactly one topic";
-            return Err(invalid("invalid_request", detail, "specify the topic in \"topics\""));
+            return Err(invalid(InvalidRequest, detail, "specify the topic in \"topics\""));
         }
         (Some(topics), None) => {
             let mut all = Vec::new();

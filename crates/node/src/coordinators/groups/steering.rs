@@ -2,6 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::{
+    ClassicGroup, GroupChanged, GroupPaused, InvalidRequest, NotAShareGroup, NotStuck, NothingCommitted,
+    NothingToSkip, OffsetMoved, StreamsGroup, UnknownGroup, UnstableOffsets, UnsteerableClient,
+};
 use chronik_admin_types::v1::{
     GroupPause, IsolationLevel, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
     ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
@@ -111,7 +115,7 @@ impl ConsumerGroups {
         request: ResetOffsetsRequest,
     ) -> Result<OffsetsReport, ServiceError> {
         let report = match self.group_report(&group).await {
-            Err(error) if error.code == "unknown_group" => return self.reset_offsets(group, request).await,
+            Err(error) if error.code == UnknownGroup => return self.reset_offsets(group, request).await,
             Ok(report) if report.is_share_group && report.members.is_empty() => {
                 return self.reset_offsets(group, request).await;
             }
@@ -141,7 +145,7 @@ impl ConsumerGroups {
             (None, None) => self.stuck_partition(&report).await?,
             _ => {
                 return Err(invalid(
-                    "invalid_request",
+                    InvalidRequest,
                     "topic and partition belong together",
                     "give both, or neither",
                 ));
@@ -156,14 +160,10 @@ impl ConsumerGroups {
                 "group '{}' has one offset in each partition, so it cannot keep earlier records",
                 shortened(&group)
             );
-            return Err(conflict("not_a_share_group", detail, "name the last record to skip with --through"));
+            return Err(conflict(NotAShareGroup, detail, "name the last record to skip with --through"));
         }
         if first.zip(request.through).is_some_and(|(first, through)| first > through) {
-            return Err(invalid(
-                "invalid_request",
-                "from is greater than through",
-                "give an ascending range",
-            ));
+            return Err(invalid(InvalidRequest, "from is greater than through", "give an ascending range"));
         }
         let committed = report.offsets.iter().find(|(name, index, _)| (name, *index) == (&topic, partition));
         let committed = committed.map_or(-1, |(_, _, offset)| *offset);
@@ -173,7 +173,7 @@ impl ConsumerGroups {
         }
         let from = from.max(0);
         let nothing = |why: String| {
-            conflict("nothing_to_skip", format!("{topic}-{partition} {why}"), "see chronikctl group describe")
+            conflict(NothingToSkip, format!("{topic}-{partition} {why}"), "see chronikctl group describe")
         };
         let through = match request.through {
             Some(through) if through < from => {
@@ -234,7 +234,7 @@ impl ConsumerGroups {
             "group '{}' has {cause} {topic}-{partition}, so its next record is unknown",
             shortened(group)
         );
-        Err(conflict("nothing_committed", detail, "name the record's offset with --through"))
+        Err(conflict(NothingCommitted, detail, "name the record's offset with --through"))
     }
 
     async fn stuck_partition(&self, report: &GroupReport) -> Result<(String, i32), ServiceError> {
@@ -250,7 +250,7 @@ impl ConsumerGroups {
             detail.partitions.into_iter().find(|p| name == Some(format!("{}-{}", p.topic, p.partition)));
         stuck.map(|stuck| (stuck.topic, stuck.partition)).ok_or_else(|| {
             conflict(
-                "not_stuck",
+                NotStuck,
                 format!("group '{}' is not stuck on any partition", shortened(group)),
                 "name the partition, such as orders-3",
             )
@@ -340,7 +340,7 @@ fn check_offsets_can_change(report: &GroupReport) -> Result<(), ServiceError> {
         ),
     };
     let detail = format!("group '{}' cannot be moved while it runs: {cause}", shortened(&report.group));
-    Err(conflict("unsteerable_client", detail, remedy))
+    Err(conflict(UnsteerableClient, detail, remedy))
 }
 
 /// The error for a classic group or a Streams group.
@@ -351,7 +351,7 @@ fn unsteerable(report: &GroupReport) -> ServiceError {
     let group = shortened(&report.group);
     let detail =
         format!("group '{group}' is a Streams group, whose tasks cannot be paused or moved while they run");
-    conflict("streams_group", detail, "stop the application instead")
+    conflict(StreamsGroup, detail, "stop the application instead")
 }
 
 fn unconfirmed() -> ServiceError {
@@ -364,38 +364,38 @@ fn rejection(group: &str, error: SteeringError) -> ServiceError {
     let group = shortened(group);
     match error {
         SteeringError::ClassicGroup => conflict(
-            "classic_group",
+            ClassicGroup,
             format!(
                 "group '{group}' uses the classic protocol, in which the coordinator cannot take partitions from members"
             ),
             "stop its consumers instead, or run them with group.protocol=consumer",
         ),
         SteeringError::AllPaused => conflict(
-            "group_paused",
+            GroupPaused,
             format!("group '{group}' is paused as a whole, so single partitions cannot be resumed"),
             "resume the whole group, and pause the partitions that shall stay paused",
         ),
         SteeringError::OffsetMoved(topic, partition) => conflict(
-            "offset_moved",
+            OffsetMoved,
             format!(
                 "group '{group}' has committed another offset for {topic}-{partition} meanwhile; nothing was changed"
             ),
             "try again, or pause the group first",
         ),
         SteeringError::OpenTransaction(topic, partition) => unavailable(
-            "unstable_offsets",
+            UnstableOffsets,
             format!(
                 "an open transaction has an offset of group '{group}' for {topic}-{partition}; nothing was changed"
             ),
             "see chronikctl transaction list, and try again when it has ended",
         ),
         SteeringError::UnknownGroup => conflict(
-            "group_changed",
+            GroupChanged,
             format!("group '{group}' was deleted meanwhile"),
             "see chronikctl group list",
         ),
         SteeringError::UnknownPartition(topic, partition) => conflict(
-            "group_changed",
+            GroupChanged,
             format!("the group's coordinator does not know {topic}-{partition}"),
             "try again",
         ),

@@ -2,6 +2,9 @@
 //!
 //! Must never: abort another transaction than the one whose serial is named, or say that there is none while its coordinator is silent.
 
+use chronik_admin_types::ErrorCode::{
+    CoordinatorUnavailable, TimedOut, TransactionDecided, UnknownTransaction,
+};
 use chronik_admin_types::v1::{
     AbortTransactionRequest, AbortedTransaction, TransactionList, TransactionPartition, TransactionState,
     TransactionView,
@@ -53,7 +56,7 @@ pub(super) fn choose(
 ) -> Result<Unfinished, ServiceError> {
     if partition_for(id, partitions).is_some_and(|partition| unfinished.silent.contains(&partition)) {
         let detail = format!("the coordinator of '{}' is not responding", shortened(id));
-        return Err(unavailable("coordinator_unavailable", detail, "see chronikctl health, and try again"));
+        return Err(unavailable(CoordinatorUnavailable, detail, "see chronikctl health, and try again"));
     }
     let is_meant = |one: &Unfinished| one.id == id && serial.is_none_or(|serial| one.serial == serial);
     match unfinished.transactions.into_iter().filter(is_meant).max_by_key(|one| one.serial) {
@@ -65,14 +68,14 @@ pub(super) fn choose(
         None if serial.is_some() => Err(not_aborted(id, ResponseError::InvalidTxnState)),
         None => {
             let detail = format!("'{}' has no open transaction", shortened(id));
-            Err(unknown("unknown_transaction", detail, None, LIST))
+            Err(unknown(UnknownTransaction, detail, None, LIST))
         }
     }
 }
 
 fn decided(id: &str, how: &str) -> ServiceError {
     let detail = format!("this transaction of '{}' {how}: nothing was done", shortened(id));
-    conflict("transaction_decided", detail, format!("see {LIST}"))
+    conflict(TransactionDecided, detail, format!("see {LIST}"))
 }
 
 fn not_aborted(id: &str, error: ResponseError) -> ServiceError {
@@ -84,7 +87,7 @@ fn not_aborted(id: &str, error: ResponseError) -> ServiceError {
     let detail = format!("the coordinator of '{}' has not confirmed the abort: {error}", shortened(id));
     ServiceError::new(
         ErrorKind::TimedOut,
-        "timed_out",
+        TimedOut,
         detail,
         format!("check whether the change was applied before you retry: {LIST}"),
     )

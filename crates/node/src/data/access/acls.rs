@@ -326,7 +326,7 @@ mod tests {
         let most = metadata(names(MAX_CHANGES));
         assert_eq!(select(&most, &[Filter::default()]).unwrap()[0].len(), MAX_CHANGES);
         let error = select(&most, &[Filter::default(), one.clone()]).unwrap_err();
-        assert_eq!(error.code(), "limit_reached");
-        assert_eq!(select(&few, &vec![one; MAX_CHANGES + 1]).unwrap_err().code(), "limit_reached");
+        assert_eq!(error.code().as_str(), "limit_reached");
+        assert_eq!(select(&few, &vec![one; MAX_CHANGES + 1]).unwrap_err().code().as_str(), "limit_reached");
     }
 }

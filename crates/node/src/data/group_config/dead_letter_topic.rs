@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::ErrorCode::DeadLetterTopic;
 use chronik_config::settings;
 use chronik_metadata::{
     DEAD_LETTERS_ENABLE, MetadataImage, Topic, TopicDefaults, compaction, max_message_bytes,
@@ -24,7 +25,7 @@ pub fn configured(image: &MetadataImage) -> impl Iterator<Item = (&str, &str)> {
 /// Checks that dead letters may be written to the topic, or that the node may create it for them.
 pub(crate) fn check(context: &Context, image: &MetadataImage, name: &str) -> Result<(), ServiceError> {
     let unusable = |cause: &str, remedy: String| {
-        Err(conflict("dead_letter_topic", format!("topic '{}' {cause}", shortened(name)), remedy))
+        Err(conflict(DeadLetterTopic, format!("topic '{}' {cause}", shortened(name)), remedy))
     };
     let run = |words| {
         format!(

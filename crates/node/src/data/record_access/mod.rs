@@ -19,6 +19,7 @@ use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::records::Records;
 use crate::data::topics::{Topics, is_readable};
+use chronik_admin_types::ErrorCode::{PartitionUnavailable, TopicReplaced};
 use chronik_kafka::RecentUses;
 use chronik_metadata::{BrokerId, MetadataImage, RECORD_ACCESS_LEVEL, Topic, is_internal};
 use chronik_partition::LivePartition;
@@ -90,7 +91,7 @@ fn same_topic<'a>(image: &'a MetadataImage, name: &str, id: Option<&str>) -> Res
     let topic = topic_named(image, name)?;
     if id.is_some_and(|id| id != topic_id(topic)) {
         let message = format!("topic '{name}' was deleted, and another one was created with its name");
-        return Err(conflict("topic_replaced", message, "start again to use the new topic"));
+        return Err(conflict(TopicReplaced, message, "start again to use the new topic"));
     }
     Ok(topic)
 }
@@ -101,5 +102,5 @@ fn topic_id(topic: &Topic) -> String {
 
 fn partition_unavailable(topic: &str, partition: i32, reason: &str) -> ServiceError {
     let message = format!("partition {topic}-{partition} is unavailable: {reason}");
-    unavailable("partition_unavailable", message, "try again in a moment; see chronikctl health")
+    unavailable(PartitionUnavailable, message, "try again in a moment; see chronikctl health")
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_admin_types::ErrorCode::{InvalidFilter, InvalidOffset};
 use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
 use chronik_util::blocking;
 use serde::de::DeserializeOwned;
@@ -179,11 +180,11 @@ pub(super) fn end_offset(bounds: &Slice, isolation: IsolationLevel) -> i64 {
 
 fn check(request: &ReadRecordsRequest) -> Result<(), ServiceError> {
     if request.offset < 0 || request.end_offset.is_some_and(|end| end < 0) {
-        return Err(invalid("invalid_offset", "an offset cannot be negative", "offsets begin at 0"));
+        return Err(invalid(InvalidOffset, "an offset cannot be negative", "offsets begin at 0"));
     }
     if request.filter.as_ref().is_some_and(|wanted| search::conditions(wanted) > search::MAX_CONDITIONS) {
         let message = format!("a search can have at most {} conditions", search::MAX_CONDITIONS);
-        return Err(invalid("invalid_filter", message, "use fewer conditions"));
+        return Err(invalid(InvalidFilter, message, "use fewer conditions"));
     }
     Ok(())
 }

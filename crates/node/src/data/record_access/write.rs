@@ -5,6 +5,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use chronik_admin_types::ErrorCode::{
+    InternalTopic, InvalidRecords, InvalidSequence, NoLeader, TimedOut, TopicReadOnly,
+};
 use chronik_admin_types::v1::{
     NewRecord, ProducerInfo, ProducerRequest, ProducerSequence, WriteRecordsRequest, WrittenRecords,
 };
@@ -41,7 +44,7 @@ impl RecordAccess {
         if !request.dry_run {
             let allocated = self.topics.next_producer_id().await.map_err(|_| {
                 let message = "a producer id cannot be allocated without a metadata leader";
-                unavailable("no_leader", message, "see chronikctl health")
+                unavailable(NoLeader, message, "see chronikctl health")
             })?;
             producer.producer_id = Some(allocated.id);
         }
@@ -100,18 +103,18 @@ impl RecordAccess {
     ) -> Result<&'a Topic, ServiceError> {
         if self.is_internal(name) {
             let message = format!("{name} is an internal topic: only the brokers write to it");
-            return Err(conflict("internal_topic", message, "choose another topic"));
+            return Err(conflict(InternalTopic, message, "choose another topic"));
         }
         let topic = same_topic(image, name, id)?;
         if self.context.is_fenced() {
             let message = format!("topic '{name}' is read-only because this cluster's standby was promoted");
             let hint = "write to that cluster, or see chronikctl backup unfence --help";
-            return Err(conflict("topic_read_only", message, hint));
+            return Err(conflict(TopicReadOnly, message, hint));
         }
         if image.linked(&topic.id).is_some() {
             let message = format!("topic '{name}' is read-only because it is a linked copy");
             return Err(conflict(
-                "topic_read_only",
+                TopicReadOnly,
                 message,
                 "write to the source, or see chronikctl link promote --help",
             ));
@@ -125,10 +128,10 @@ fn check_writable(image: &MetadataImage, topic: &str, partition: &Partition) -> 
     let Some(source) = &partition.restoring else { return Ok(()) };
     Err(if source.follows && image.following().is_some() {
         let message = format!("topic '{topic}' is read-only because this cluster is a standby");
-        conflict("topic_read_only", message, "write to the primary cluster, or see chronikctl promote --help")
+        conflict(TopicReadOnly, message, "write to the primary cluster, or see chronikctl promote --help")
     } else {
         let message = format!("topic '{topic}' is read-only until it is restored");
-        conflict("topic_read_only", message, "see chronikctl backup status for the progress")
+        conflict(TopicReadOnly, message, "see chronikctl backup status for the progress")
     })
 }
 
@@ -169,13 +172,13 @@ fn build(
         let message = format!(
             "the batch has {size} bytes, and exceeds max.message.bytes = {max_bytes} even when compressed"
         );
-        invalid("invalid_records", message, "write smaller records, or raise it with chronikctl topic alter")
+        invalid(InvalidRecords, message, "write smaller records, or raise it with chronikctl topic alter")
     })
 }
 
 fn invalid_records(message: String) -> ServiceError {
     invalid(
-        "invalid_records",
+        InvalidRecords,
         message,
         "correct the records; chronikctl topic describe shows the topic's limits",
     )
@@ -191,17 +194,15 @@ fn write_error(topic: &str, partition: i32, failure: Failure) -> ServiceError {
         | ResponseError::CorruptMessage => invalid_records(message),
         ResponseError::OutOfOrderSequenceNumber
         | ResponseError::InvalidProducerEpoch
-        | ResponseError::InvalidTxnState => {
-            conflict("invalid_sequence", message, "allocate a new producer id")
-        }
-        ResponseError::PolicyViolation => conflict("topic_read_only", message, "see chronikctl health"),
+        | ResponseError::InvalidTxnState => conflict(InvalidSequence, message, "allocate a new producer id"),
+        ResponseError::PolicyViolation => conflict(TopicReadOnly, message, "see chronikctl health"),
         ResponseError::NotEnoughReplicas | ResponseError::UnknownTopicOrPartition => {
             partition_unavailable(topic, partition, &message)
         }
         // A leader that fails or is replaced may have replicated the batch.
         _ => ServiceError::new(
             ErrorKind::TimedOut,
-            "timed_out",
+            TimedOut,
             format!("partition {topic}-{partition} did not confirm the write: {message}"),
             "it may have been written; see chronikctl health",
         ),

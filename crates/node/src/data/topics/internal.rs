@@ -115,6 +115,7 @@ pub(crate) fn check_settings(image: &MetadataImage, command: &Command) -> Result
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
+    use chronik_admin_types::ErrorCode;
     use chronik_metadata::{Assignment, CONSUMER_OFFSETS, Endpoints, LEVELS, Outcome, Standing};
     use chronik_util::HostPort;
     use uuid::Uuid;
@@ -147,14 +148,13 @@ mod tests {
         (image, topic)
     }
 
-    fn error_code(result: Result<(), MetadataError>) -> Option<&'static str> {
+    fn error_code(result: Result<(), MetadataError>) -> Option<ErrorCode> {
         result.err().map(|error| error.code())
     }
 
     #[test]
     fn internal_topics_are_neither_deleted_nor_grown() {
-        let invalid = Some("internal_topic");
-        for (name, expected) in [("orders", None), (CONSUMER_OFFSETS, invalid)] {
+        for (name, expected) in [("orders", None), (CONSUMER_OFFSETS, Some(ErrorCode::InternalTopic))] {
             let (image, topic) = image(name);
             assert_eq!(error_code(check_deletion(&topic)), expected);
             let unavailable = BTreeSet::new();
@@ -190,7 +190,7 @@ mod tests {
         {
             assert_eq!(set(name, Some(value)), None, "{name}={value}");
         }
-        let expected = Some("internal_topic");
+        let expected = Some(ErrorCode::InternalTopic);
         for (name, value) in
             [("retention.ms", "604799999"), ("max.message.bytes", "1"), ("cleanup.policy", "compact")]
         {
@@ -213,8 +213,8 @@ mod tests {
             (None, 0, None),
             (Some(50), 0, None),
             (None, 50, None),
-            (Some(1), 0, Some("invalid_partitions")),
-            (None, 1, Some("invalid_partitions")),
+            (Some(1), 0, Some(ErrorCode::InvalidPartitions)),
+            (None, 1, Some(ErrorCode::InvalidPartitions)),
         ] {
             assert_eq!(
                 error_code(check_creation(&new(CONSUMER_OFFSETS, partitions, assigned), 50)),

@@ -10,6 +10,7 @@ mod trim;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::{InvalidRequest, NotUndeleted, NothingDeleted, UnknownTopic};
 use chronik_admin_types::v1::{
     AlterTopicRequest, ChangedValue, CreateTopicRequest, DeleteTopicRequest, DeletedTopicView, DeletedTopics,
     DependantList, Effect, Hazard, TopicAnswer, UndeleteTopicRequest,
@@ -91,7 +92,7 @@ impl TopicChanges {
         let before = topic_named(&image, &topic)?;
         if partitions.is_none() && changes.is_empty() {
             let hint = "specify a partition count or settings";
-            return Err(invalid("invalid_request", "no change was requested", hint));
+            return Err(invalid(InvalidRequest, "no change was requested", hint));
         }
         let command = match partitions {
             Some(total) => Command::AlterTopic {
@@ -214,7 +215,7 @@ impl TopicChanges {
             known.retain(|name| chronik_node::base::acl_view::is_allowed(|view| view.sees_topic(name)));
             let detail = format!("there is no deleted topic '{}' to undelete", shortened(&topic));
             let similar = nearest(&topic, &known);
-            return Err(unknown("unknown_topic", detail, similar, "chronikctl topic list --deleted"));
+            return Err(unknown(UnknownTopic, detail, similar, "chronikctl topic list --deleted"));
         };
         let topic = &deleted.topic.name;
         let name = new_name.unwrap_or_else(|| topic.clone());
@@ -245,12 +246,12 @@ impl TopicChanges {
                 format!("; {} were undeleted", records(number))
             };
             let hint = "then try again: records already undeleted are kept";
-            return Err(conflict("not_undeleted", format!("{why}{done}"), hint));
+            return Err(conflict(NotUndeleted, format!("{why}{done}"), hint));
         }
         if number == 0 {
             let detail = format!("topic {topic} has no deleted records that can be undeleted");
             let hint = "with an object store, chronikctl restore may have them";
-            return Err(conflict("nothing_deleted", detail, hint));
+            return Err(conflict(NothingDeleted, detail, hint));
         }
         let message = format!("topic {topic}: {} {}", records(number), done("undeleted", dry_run));
         Ok(TopicAnswer { topic, partitions: back.len() as u64, message, changes: Vec::new(), effect: None })

@@ -4,6 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_admin_types::ErrorCode::{
+    InternalTopic, InvalidRequest, Leaderless, OffsetOutOfRange, PolicyViolation, Restoring, TimedOut,
+};
 use chronik_admin_types::v1::{TrimTopicAnswer, TrimTopicRequest, TrimmedPartition};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{Failure, OffsetQuery, OffsetSpec, TopicInfo};
@@ -45,7 +48,7 @@ impl Before {
             (None, Some(_)) => ("the time is before 1970", "specify the time of the first record to keep"),
             _ => ("exactly one limit is required", "specify either before_offset or before_timestamp_ms"),
         };
-        Err(invalid("invalid_request", detail, hint))
+        Err(invalid(InvalidRequest, detail, hint))
     }
 }
 
@@ -119,7 +122,7 @@ impl TopicChanges {
             Before::Offset(offset) if offset > until => {
                 let detail = format!("offset {offset} is beyond the high watermark of {name}, {until}");
                 let hint = "each partition has its own offsets: select partitions, or specify a time";
-                return Err(invalid("offset_out_of_range", detail, hint));
+                return Err(invalid(OffsetOutOfRange, detail, hint));
             }
             Before::Offset(offset) => offset,
             Before::Timestamp(ms) => {
@@ -128,7 +131,7 @@ impl TopicChanges {
                     OffsetQuery { partition, spec, current_leader_epoch: None, read_committed: false };
                 let found = self.records.list_offset(&Pipeline::default(), topic, query).await;
                 let failed =
-                    |error| unavailable("leaderless", format!("cannot search {name}: {error}"), TRY_AGAIN);
+                    |error| unavailable(Leaderless, format!("cannot search {name}: {error}"), TRY_AGAIN);
                 Some(found.map_err(failed)?.offset)
                     .filter(|offset| (0..until).contains(offset))
                     .unwrap_or(until)
@@ -146,8 +149,8 @@ impl TopicChanges {
         let failures: Vec<&Failure> = results.iter().filter_map(|result| result.as_ref().err()).collect();
         if let Some(first) = failures.first().filter(|_| failures.len() == results.len()) {
             return Err(match failures.iter().find(|it| it.error == ResponseError::RequestTimedOut) {
-                Some(late) => ServiceError::new(ErrorKind::TimedOut, "timed_out", message(late), TRY_AGAIN),
-                None => unavailable("leaderless", message(first), TRY_AGAIN),
+                Some(late) => ServiceError::new(ErrorKind::TimedOut, TimedOut, message(late), TRY_AGAIN),
+                None => unavailable(Leaderless, message(first), TRY_AGAIN),
             });
         }
         for (one, result) in planned.iter_mut().zip(&results) {
@@ -164,12 +167,12 @@ fn message(failure: &Failure) -> String {
 /// The error for a partition whose records cannot be deleted.
 fn forbidden(failure: Failure) -> ServiceError {
     let (code, hint) = match failure.error {
-        ResponseError::InvalidTopicException => ("internal_topic", "the cluster manages its internal topics"),
+        ResponseError::InvalidTopicException => (InternalTopic, "the cluster manages its internal topics"),
         ResponseError::PolicyViolation => (
-            "policy_violation",
+            PolicyViolation,
             "only topics whose cleanup.policy includes delete can be trimmed, and not on a standby",
         ),
-        _ => ("restoring", "see chronikctl backup status, and try again when the restore has finished"),
+        _ => (Restoring, "see chronikctl backup status, and try again when the restore has finished"),
     };
     conflict(code, message(&failure), hint)
 }

@@ -14,6 +14,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::NoEarlierValues;
 use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoResult};
 use chronik_history::exact::TopicMarks;
 use chronik_history::{ExactChange, destructive};
@@ -65,11 +66,9 @@ impl Undo {
                 let response = self.consumer_groups.revert_offsets(revision, dry_run).await?;
                 Ok(report::build(response, Vec::new(), dry_run))
             }
-            ExactChange::TooLarge | ExactChange::Unknown => Err(conflict(
-                "no_earlier_values",
-                "the earlier values are unknown",
-                "set the values directly",
-            )),
+            ExactChange::TooLarge | ExactChange::Unknown => {
+                Err(conflict(NoEarlierValues, "the earlier values are unknown", "set the values directly"))
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! The outcome of an undo, and its explanation for people. Pure.
 
+use chronik_admin_types::ErrorCode::AlreadyUndone;
 use chronik_admin_types::v1::{UndoOutcome, UndoResult, UndoneRecords};
 use chronik_util::CommandLine;
 use chronik_util::units::count;
@@ -29,7 +30,7 @@ pub(super) fn nothing_left(object: &str, missing: &[UndoneRecords]) -> ServiceEr
     let detail = format!(
         "the settings of {object} are already restored, and undo cannot restore the records deleted since"
     );
-    conflict("already_undone", detail, "see chronikctl topic undelete --records, and chronikctl restore")
+    conflict(AlreadyUndone, detail, "see chronikctl topic undelete --records, and chronikctl restore")
 }
 
 fn outcome(topic: &UndoneRecords) -> UndoOutcome {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome};
 use chronik_cluster::now_ms;
 use chronik_history::exact;
@@ -91,7 +92,7 @@ impl Fixture {
     async fn committed(&self) -> Option<i64> {
         until(async || match self.alone.node().consumer_groups.describe_group(&self.name).await {
             Ok(group) => Some(group.partitions.first().map(|it| it.committed)),
-            Err(error) => (error.code == "unknown_group").then_some(None),
+            Err(error) => (error.code == UnknownGroup).then_some(None),
         })
         .await
     }
@@ -231,7 +232,7 @@ async fn an_undo_restores_what_retention_deleted_and_names_what_it_cannot() {
         let report = topic.undo(&change).await.unwrap();
         assert_eq!(report.warnings, ["Restored: 4 records of topic orders."]);
         assert_eq!((report.outcome, &topic.read().await), (UndoOutcome::Undone, &all));
-        assert_eq!(topic.undo(&change).await.unwrap_err().code, "already_undone");
+        assert_eq!(topic.undo(&change).await.unwrap_err().code.as_str(), "already_undone");
     }
 
     // An entry of an older version has no marks. With them, an undo whose settings are in force still restores records.
@@ -300,7 +301,8 @@ fn random_setting(random: &mut StdRng) -> (&'static str, Option<&'static str>) {
 
 async fn check_undo(topic: &Fixture, made: &Made) -> Option<UndoResult> {
     let start = topic.log_start();
-    let is_expected = |error: &ServiceError| ["changed_since", "already_undone"].contains(&error.code);
+    let is_expected =
+        |error: &ServiceError| ["changed_since", "already_undone"].contains(&error.code.as_str());
     let report =
         topic.undo(&made.change).await.inspect_err(|error| assert!(is_expected(error), "{error:?}")).ok()?;
     let sum = report.records.first().cloned().unwrap_or_default();

@@ -12,6 +12,7 @@
 mod progress;
 mod views;
 
+use chronik_admin_types::ErrorCode::{AddressTaken, Internal, InvalidRequest, QuorumAtRisk};
 use chronik_admin_types::v1::Hazard;
 use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Membership, OperationView, RebalanceRequest, RemoveNodeRequest,
@@ -46,7 +47,7 @@ impl Placement {
         if !NODE_IDS.contains(&i64::from(request.node_id)) {
             let detail = format!("{} is not a valid node id", request.node_id);
             let hint = "use an unused id from 1 to 255";
-            return Err(invalid("invalid_request", detail, hint).with_title("Invalid request"));
+            return Err(invalid(InvalidRequest, detail, hint).with_title("Invalid request"));
         }
         let AddNodeRequest { node_id, kafka_addr, wal_addr, raft_addr, admin_addr, .. } = request;
         let admin =
@@ -94,7 +95,7 @@ impl Placement {
         let invited = InvitedNode { id, cluster: image.cluster_id().unwrap_or_default(), endpoints };
         invited.probe(self.context.caller.dialer(), me).await.map_err(|detail| {
             let hint = "check the addresses; a node that moves here from another cluster must start with an empty data directory";
-            conflict("address_taken", detail, hint).with_title("Refused")
+            conflict(AddressTaken, detail, hint).with_title("Refused")
         })
     }
 
@@ -180,7 +181,7 @@ impl Placement {
             Ok(Outcome::OperationStarted(operation)) => Ok((after, operation)),
             Ok(_) => Err(ServiceError::new(
                 ErrorKind::Internal,
-                "internal",
+                Internal,
                 "unexpected outcome of the metadata command",
                 "report this",
             )),
@@ -252,7 +253,7 @@ impl Placement {
         let alive = |b: BrokerId| self.context.liveness.is_alive(b);
         let at_risk = |detail: String| {
             let hint = "restart the nodes that are down, then try again. If their disks are permanently lost: chronikctl recover --help";
-            Err(conflict("quorum_at_risk", detail, hint).with_title("Quorum at risk"))
+            Err(conflict(QuorumAtRisk, detail, hint).with_title("Quorum at risk"))
         };
         let staying: Vec<BrokerId> =
             self.context.metadata_voters().iter().map(|v| v.broker()).filter(|b| *b != node).collect();

@@ -1,5 +1,6 @@
 //! Operations as the admin API shows them: what is planned, what moves, how far it is and what holds it up.
 
+use chronik_admin_types::ErrorCode::UnknownOperation;
 use chronik_admin_types::{
     BlockedOn, OperationKind as Kind, OperationState as State, OperationView, Operations, PlannedMove,
 };
@@ -238,7 +239,7 @@ impl Placement {
 
 pub(crate) fn unknown_operation(id: u64) -> ServiceError {
     let detail = format!("there is no operation {id}, or it ended long ago");
-    unknown("unknown_operation", detail, None, "chronikctl operation list").with_title("Unknown operation")
+    unknown(UnknownOperation, detail, None, "chronikctl operation list").with_title("Unknown operation")
 }
 
 fn blank(operation: &Operation) -> OperationView {
@@ -404,7 +405,7 @@ mod tests {
     fn a_plan_is_made_while_another_operation_runs_and_names_it() {
         let (image, running) = simulated(OperationKind::RemoveNode { node: 3, force: false });
         let rejected = Placement::simulate(&image, &rebalance(), false).unwrap_err();
-        assert_eq!(rejected.code, "operation_running");
+        assert_eq!(rejected.code.as_str(), "operation_running");
 
         let (after, planned) = Placement::simulate(&image, &rebalance(), true).unwrap();
         assert!(after.broker(3).unwrap().draining, "the node still leaves");

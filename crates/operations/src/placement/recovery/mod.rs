@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{ArchiveUnavailable, NodeAlive};
 use chronik_admin_types::v1::{LogCondition, PartitionRecovery, RecoveryReport, RecoveryRequest};
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -71,7 +72,7 @@ impl Placement {
             );
             let hint =
                 "repeat the command when the object store responds; if it is lost too, add --without-archive";
-            return Err(conflict("archive_unavailable", detail, hint));
+            return Err(conflict(ArchiveUnavailable, detail, hint));
         }
         for request in &mut requests {
             request.restoring = archived.get(&request.group).cloned();
@@ -116,7 +117,7 @@ impl Placement {
             if self.context.liveness.is_alive(*id) {
                 let detail = format!("node {id} is up, so it is not lost");
                 let hint = format!("to remove it from the cluster: chronikctl remove-node {id}");
-                return Err(conflict("node_alive", detail, hint));
+                return Err(conflict(NodeAlive, detail, hint));
             }
             match image.broker(*id) {
                 Some(broker) => drop(directories.insert(broker.directory_id)),

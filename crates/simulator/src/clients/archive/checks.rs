@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{NotAStandby, Standby};
 use chronik_admin_types::v1::{
     DeleteTopicRequest, PromoteRequest, RestoreRequest, RestoreResult, RestoredTopic,
 };
@@ -110,7 +111,7 @@ impl Workload {
                     node.restore(request, chronik_node::base::caller::Requester::default()).await
                 })
                 .await?;
-            response.err().is_none_or(|problem| problem.code == "standby").then_some(())
+            response.err().is_none_or(|problem| problem.code == Standby).then_some(())
         });
         Ok(())
     }
@@ -175,7 +176,7 @@ impl Workload {
         until!("the standby is promoted", {
             let response =
                 session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
-            response.err().is_none_or(|problem| problem.code == "not_a_standby").then_some(())
+            response.err().is_none_or(|problem| problem.code == NotAStandby).then_some(())
         });
         until!("the promoted cluster takes records", {
             let snapshot = session

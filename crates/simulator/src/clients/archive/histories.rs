@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin::Observe;
+use chronik_admin_types::ErrorCode::PrimaryActive;
 use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{
     CopyRole, DeleteTopicRequest, EraseTopicRequest, PromoteRequest, Promoted, RestoreRequest,
@@ -186,7 +187,7 @@ pub async fn restore(mut session: Session, timeline: String, extent: Extent) -> 
 pub async fn promote_too_early(mut session: Session) -> Result<(), String> {
     let response = until!("the promotion is rejected", {
         let response = session.call_any(async |node| node.promote(PromoteRequest::default()).await).await?;
-        Some(response).filter(|it| it.as_ref().err().is_none_or(|problem| problem.code == "primary_active"))
+        Some(response).filter(|it| it.as_ref().err().is_none_or(|problem| problem.code == PrimaryActive))
     });
     response.map_or(Ok(()), |report| Err(format!("It was promoted beside its running primary: {report:?}.")))
 }

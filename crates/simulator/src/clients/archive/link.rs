@@ -9,6 +9,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::LinkExists;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, DeleteTopicRequest, LinkConnection, LinkInfo, LinkVerification, LinkedTopicState,
     NewLinkRequest, PromoteLinkedRequest, ResetOffsetsRequest, ResetTo, UpdateLinkRequest, VerifyLinkRequest,
@@ -47,7 +48,7 @@ impl Clusters<'_> {
                 ..NewLinkRequest::default()
             };
             let created = self.target.call_any(move |node: Node| node.create_link(request)).await?;
-            created.err().is_none_or(|problem| problem.code == "link_exists").then_some(())
+            created.err().is_none_or(|problem| problem.code == LinkExists).then_some(())
         });
         Ok(())
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::CoordinatorUnavailable;
 use chronik_admin_types::v1::{PauseGroupRequest, ResetOffsetsRequest, ResetTo};
 use chronik_checker::history::Outcome;
 use chronik_log::BatchBuilder;
@@ -87,7 +88,7 @@ async fn reset(session: &mut Session, group: &Group, index: i32, offset: i64) {
     let outcome =
         match session.call(&endpoint, async move |node| node.reset_live_offsets(id, request).await).await {
             Some(Ok(_)) => Outcome::Done,
-            Some(Err(problem)) if problem.code != "coordinator_unavailable" => Outcome::Refused,
+            Some(Err(problem)) if problem.code != CoordinatorUnavailable => Outcome::Refused,
             _ => Outcome::Unknown,
         };
     session.trace(format_args!("resets partition {index} to {offset}: {outcome:?}"));

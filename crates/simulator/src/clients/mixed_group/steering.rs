@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::{self, ClassicGroup, GroupNotEmpty, Leaderless, UnknownGroup};
 use chronik_admin_types::v1::{PauseGroupRequest, ResetOffsetsRequest, ResetTo};
 use rand::RngExt;
 
@@ -11,7 +12,7 @@ use super::{GROUP, SharedNotes, TOPIC};
 use crate::commands::Commands;
 
 /// The problems after which the group is as it was.
-const REJECTIONS: [&str; 4] = ["classic_group", "unknown_group", "leaderless", "group_not_empty"];
+const REJECTIONS: [ErrorCode; 4] = [ClassicGroup, UnknownGroup, Leaderless, GroupNotEmpty];
 
 /// Pauses partitions for a while and sets offsets, until the run ends.
 pub async fn steer(mut session: Session, notes: SharedNotes) {
@@ -47,8 +48,7 @@ async fn pause(session: &mut Session, request: PauseGroupRequest, pauses: bool) 
     let result = session
         .call(&endpoint, async move |node| node.pause_group(GROUP.into(), request, pauses).await)
         .await;
-    result
-        .is_some_and(|result| result.err().is_none_or(|problem| REJECTIONS.contains(&problem.code.as_str())))
+    result.is_some_and(|result| result.err().is_none_or(|problem| REJECTIONS.contains(&problem.code)))
 }
 
 /// Moves the group to the end of a partition.
@@ -63,7 +63,7 @@ async fn reset(session: &mut Session, notes: &SharedNotes, partition: i32) {
         session.call(&endpoint, async move |node| node.reset_live_offsets(GROUP.into(), request).await).await;
     let offset = match result {
         Some(Ok(done)) => done.changes.first().map(|change| change.to),
-        Some(Err(problem)) if REJECTIONS.contains(&problem.code.as_str()) => {
+        Some(Err(problem)) if REJECTIONS.contains(&problem.code) => {
             return notes.lock().resets[index] -= 1;
         }
         _ => None,

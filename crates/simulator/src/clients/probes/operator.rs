@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::LinkExists;
 use chronik_admin_types::v1::{
     AlterTopicRequest, DrainRequest, LinkConnection, NewLinkRequest, TransferLeaderRequest,
 };
@@ -73,11 +74,7 @@ pub async fn create_link(mut client: Client, bootstrap: Vec<String>) {
         ..NewLinkRequest::default()
     };
     let create = move |node: Node, _, _| async move {
-        node.create_link(request)
-            .await
-            .err()
-            .filter(|problem| problem.code != "link_exists")
-            .map_or(Ok(()), Err)
+        node.create_link(request).await.err().filter(|problem| problem.code != LinkExists).map_or(Ok(()), Err)
     };
     client.retry(Role::MetadataLeader, create).await;
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
+use chronik_admin_types::ErrorCode::{NotSubscribed, UnknownPartition, UnknownTopic};
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, LettersRedelivered, NEW_PRODUCER, NewRecord, ProducerRequest,
     REDELIVER_OFFSETS, ReadRecordsRequest, RecordHeader, RecordView, RedeliverLettersRequest,
@@ -74,7 +75,7 @@ impl Page<'_> {
         };
         let response = match self.client.send(&REDELIVER_OFFSETS, [self.group], &request).await {
             Err(AdminError::Refused { problem, .. })
-                if matches!(&*problem.code, "unknown_topic" | "unknown_partition" | "not_subscribed") =>
+                if matches!(problem.code, UnknownTopic | UnknownPartition | NotSubscribed) =>
             {
                 counts.orphaned += letters.len() as u64;
                 return Ok(());

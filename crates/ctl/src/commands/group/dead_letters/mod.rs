@@ -6,9 +6,10 @@ mod earlier;
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::{AclDenied, FeatureLevelTooLow, NoDeadLetterTopic, NotFound};
 use chronik_admin_types::v1::{
-    ACL_DENIED, DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, LettersRedelivered,
-    REDELIVER_LETTERS, RecordOffsetsRequest, RedeliverLettersRequest,
+    DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, LettersRedelivered, REDELIVER_LETTERS,
+    RecordOffsetsRequest, RedeliverLettersRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::units::count;
@@ -108,12 +109,12 @@ async fn dead_letter_topic(client: &AdminClient, group: &str) -> Result<String, 
             let text = format!(
                 "the ACLs hide the dead-letter topic of group '{group}'; ask an administrator to allow read on it"
             );
-            Err(CommandError::Foreign { text, code: ACL_DENIED, exit_code: 4 })
+            Err(CommandError::Foreign { text, code: AclDenied, exit_code: 4 })
         }
         Some(topic) => Ok(topic),
         None => {
             let text = format!("group '{group}' has no dead-letter topic; omit --dead-letters");
-            Err(CommandError::Foreign { text, code: "no_dead_letter_topic", exit_code: 1 })
+            Err(CommandError::Foreign { text, code: NoDeadLetterTopic, exit_code: 1 })
         }
     }
 }
@@ -183,7 +184,7 @@ impl Pass<'_> {
         let (client, group) = (self.client, &*self.selection.group);
         match client.send(&REDELIVER_LETTERS, [group], request).await {
             Err(AdminError::Refused { problem, .. })
-                if matches!(&*problem.code, "not_found" | "feature_level_too_low") =>
+                if matches!(problem.code, NotFound | FeatureLevelTooLow) =>
             {
                 let mut page =
                     earlier::Page { client, group, topic: self.topic, request }.send_back().await?;

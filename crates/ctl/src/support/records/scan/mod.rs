@@ -13,9 +13,8 @@ use std::io::IsTerminal;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use chronik_admin_types::v1::{
-    ACL_DENIED, PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter,
-};
+use chronik_admin_types::ErrorCode::AclDenied;
+use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
 use chronik_schema::search::{Condition, is_json};
@@ -209,7 +208,7 @@ impl<'a> Scan<'a> {
     /// Offsets need only the ACL `describe`. If that is denied, the denial of a read names the ACL that suffices.
     async fn first_offsets(&self) -> Result<RecordOffsets, AdminError> {
         let offsets = self.source.offsets(&self.range.partition, None).await;
-        if matches!(&offsets, Err(AdminError::Unauthorized { problem, .. }) if problem.code == ACL_DENIED)
+        if matches!(&offsets, Err(AdminError::Unauthorized { problem, .. }) if problem.code == AclDenied)
             && let Err(Failure::Fatal(denial @ AdminError::Unauthorized { .. })) =
                 self.source.page(0, 0..1, Some(1), None).await
         {

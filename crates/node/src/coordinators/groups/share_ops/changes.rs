@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::{NotSubscribed, NothingToSkip, TimedOut, TopicReadOnly};
 use chronik_admin_types::v1::{
     GroupPause, OffsetChange, OffsetsReport, PauseGroupRequest, ResetOffsetsRequest, ResetTo,
 };
@@ -45,7 +46,7 @@ impl ConsumerGroups {
                 it.topic,
                 it.partition
             );
-            return Err(conflict("not_subscribed", detail, "see chronikctl group describe"));
+            return Err(conflict(NotSubscribed, detail, "see chronikctl group describe"));
         }
         selected.retain(|it| it.committed.is_some());
         Ok(selected.into_iter().map(|it| (it.topic, it.partition)).collect())
@@ -57,7 +58,7 @@ impl ConsumerGroups {
         for (topic, index) in partitions {
             if partition_named(&image, topic, *index)?.restoring.is_some() {
                 let detail = format!("{topic}-{index} is read-only until it is restored or promoted");
-                return Err(conflict("topic_read_only", detail, "see chronikctl backup status"));
+                return Err(conflict(TopicReadOnly, detail, "see chronikctl backup status"));
             }
         }
         Ok(())
@@ -94,7 +95,7 @@ impl ConsumerGroups {
         self.check_not_copied(&report.group, &selected).await?;
         if pauses && selected.is_empty() {
             let detail = format!("share group '{}' has no partitions to pause", shortened(&report.group));
-            return Err(conflict("not_subscribed", detail, "see chronikctl group describe"));
+            return Err(conflict(NotSubscribed, detail, "see chronikctl group describe"));
         }
         if !request.dry_run {
             confirm(&selected, &self.at_each_leader(&report.group, &selected, Action::Pause(pauses)).await)?;
@@ -103,7 +104,7 @@ impl ConsumerGroups {
         match shares.require_all() {
             Err(error) if !request.dry_run => {
                 let detail = format!("the change is made, but the result is incomplete: {}", error.message);
-                return Err(ServiceError::new(ErrorKind::TimedOut, "timed_out", detail, error.remedy));
+                return Err(ServiceError::new(ErrorKind::TimedOut, TimedOut, detail, error.remedy));
             }
             known => known?,
         }
@@ -129,7 +130,7 @@ impl ConsumerGroups {
                 "share group '{}' has not fetched from {topic}-{partition} yet",
                 shortened(&report.group)
             );
-            return Err(conflict("nothing_to_skip", detail, "use chronikctl group reset-offsets"));
+            return Err(conflict(NothingToSkip, detail, "use chronikctl group reset-offsets"));
         }
         Ok(shares.window_starts().into_values().next())
     }
@@ -161,7 +162,7 @@ impl ConsumerGroups {
         let Some(next) = next.filter(|_| is_compacted) else { return Ok(next) };
         let detail =
             format!("{} has no record at offset {gap}, so the group passes it by itself", name(&partition));
-        Err(conflict("nothing_to_skip", detail, format!("to skip the next record, add --offsets {next}")))
+        Err(conflict(NothingToSkip, detail, format!("to skip the next record, add --offsets {next}")))
     }
 
     /// Returns the committed state of a share group in a partition.
@@ -281,5 +282,5 @@ pub(super) fn confirm(
     let detail =
         format!("the leader of {} did not confirm the request; any other partitions did", names.join(", "));
     let remedy = "the change may have been made: see chronikctl group describe before you try again";
-    Err(ServiceError::new(ErrorKind::TimedOut, "timed_out", detail, remedy))
+    Err(ServiceError::new(ErrorKind::TimedOut, TimedOut, detail, remedy))
 }

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::ErrorCode::{FeatureLevelTooLow, InvalidRequest, NotAShareGroup, TopicReadOnly};
 use chronik_admin_types::v1::{
     DiscardFilter, DiscardedRange, DiscardedRecords, OffsetsRedelivered, PartitionRedelivery,
     RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
@@ -112,14 +113,14 @@ impl ConsumerGroups {
         if self.context.metadata.image().level() < JOB_QUEUE_LEVEL {
             let detail = format!("redelivering single offsets needs feature level {JOB_QUEUE_LEVEL}");
             return Err(conflict(
-                "feature_level_too_low",
+                FeatureLevelTooLow,
                 detail,
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
         if offsets.iter().any(|offset| !(0..i64::MAX).contains(offset)) {
             return Err(invalid(
-                "invalid_request",
+                InvalidRequest,
                 "an offset is negative or too large",
                 "specify offsets of records",
             ));
@@ -169,7 +170,7 @@ impl ConsumerGroups {
                 let detail =
                     format!("a link still copies the state of group '{}' in {name}", shortened(group));
                 let remedy = "make this change at the source, or after chronikctl link promote";
-                return Err(conflict("topic_read_only", detail, remedy));
+                return Err(conflict(TopicReadOnly, detail, remedy));
             }
         }
         Ok(())
@@ -180,13 +181,13 @@ impl ConsumerGroups {
         group: &str,
         filter: &DiscardFilter,
     ) -> Result<Vec<(String, i32)>, ServiceError> {
-        check(filter).map_err(|(cause, remedy)| invalid("invalid_request", cause, remedy))?;
+        check(filter).map_err(|(cause, remedy)| invalid(InvalidRequest, cause, remedy))?;
         let report = self.group_report(group).await?;
         if !report.is_share_group {
             let detail =
                 format!("group '{}' is not a share group, so it discards no records", shortened(group));
             return Err(conflict(
-                "not_a_share_group",
+                NotAShareGroup,
                 detail,
                 "to read records again, use chronikctl group reset-offsets",
             ));

@@ -6,6 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode::{
+    FeatureLevelTooLow, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
+};
 use chronik_admin_types::v1::{
     DiscardFilter, IsolationLevel, LetterCounts, LettersOfPartition, LettersRedelivered, ReadRecordsRequest,
     RecordHeader, RedeliverLettersRequest, SearchFilter, SkippedOffsets, WriteRecordsRequest,
@@ -41,12 +44,12 @@ impl ConsumerGroups {
         if self.context.metadata.image().level() < LETTER_IDENTITY_LEVEL {
             let detail = format!("checking dead letters needs feature level {LETTER_IDENTITY_LEVEL}");
             return Err(conflict(
-                "feature_level_too_low",
+                FeatureLevelTooLow,
                 detail,
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
-        check(&request.filter).map_err(|(cause, remedy)| invalid("invalid_request", cause, remedy))?;
+        check(&request.filter).map_err(|(cause, remedy)| invalid(InvalidRequest, cause, remedy))?;
         let own = BTreeSet::from_iter(self.filtered_partitions(group, &DiscardFilter::default()).await?);
         let (mut response, letters) = self.read_letters(records, group, request).await?;
         let (image, mut by_partition) = (self.context.metadata.image(), BTreeMap::<_, Vec<_>>::new());
@@ -84,7 +87,7 @@ impl ConsumerGroups {
         let settings = share_settings(&self.context.config, &self.context.metadata.image(), group);
         let Some(topic) = settings.dead_letter_topic else {
             let detail = format!("group '{}' has no dead-letter topic", shortened(group));
-            return Err(conflict("no_dead_letter_topic", detail, "omit --dead-letters"));
+            return Err(conflict(NoDeadLetterTopic, detail, "omit --dead-letters"));
         };
         let of_group = RecordHeader { key: letter::GROUP.into(), value: Some(group.into()) };
         let read = ReadRecordsRequest {
@@ -239,7 +242,7 @@ impl Return<'_> {
             }));
             if found.len() == before {
                 let detail = format!("offset {} cannot be read", first.offset);
-                return Err(unavailable("partition_unavailable", detail, "see chronikctl health"));
+                return Err(unavailable(PartitionUnavailable, detail, "see chronikctl health"));
             }
         }
         Ok(letters.into_iter().zip(found).collect())
@@ -253,11 +256,7 @@ impl Return<'_> {
         let action = Action::RedeliverOffsets { request, dry_run };
         match self.groups.at_each_leader(self.group, &self.place(), action).await.pop().flatten() {
             Some(ShareReply::OffsetsRedelivered(outcomes)) => Ok(outcomes),
-            _ => Err(unavailable(
-                "timed_out",
-                "its leader did not confirm the change",
-                "see chronikctl health",
-            )),
+            _ => Err(unavailable(TimedOut, "its leader did not confirm the change", "see chronikctl health")),
         }
     }
 

@@ -330,6 +330,6 @@ mod tests {
         assert_eq!(report.offsets, [("jobs".into(), 0, 17), ("jobs".into(), 1, -1)]);
         assert_eq!((position(&shares, 0).lag, position(&shares, 1).lag), (Some(40), None));
         assert_eq!((shares.metrics("jobs"), report.is_paused), (None, false));
-        assert_eq!(shares.require_all().unwrap_err().code, "leaderless");
+        assert_eq!(shares.require_all().unwrap_err().code.as_str(), "leaderless");
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::ErrorCode::TransactionsUnchecked;
 use chronik_admin_types::v1::{AcknowledgeTransactionsRequest, AcknowledgedTransactions};
 use chronik_cluster::now_ms;
 use chronik_metadata::Command;
@@ -26,7 +27,7 @@ impl Transactions {
             .any(|it| image.awaits_snapshot_recovery(it) || image.unchecked_recovery(it, now_ms).is_some());
         if checks.is_empty() && is_unchecked {
             let message = "a recovery is not yet checked for incomplete transactions";
-            return Err(conflict("transactions_unchecked", message, "see chronikctl health, and try again"));
+            return Err(conflict(TransactionsUnchecked, message, "see chronikctl health, and try again"));
         }
         let until_ms = checks.last().map_or(0, |check| check.recovered_ms);
         if !dry_run && !checks.is_empty() {

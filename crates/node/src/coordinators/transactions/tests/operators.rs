@@ -13,7 +13,7 @@ use chronik_status::views;
 async fn abort(alone: &TestNode, serial: Option<i64>, dry_run: bool) -> Result<i64, String> {
     let request = AbortTransactionRequest { transactional_id: "tx".into(), serial, dry_run, reason: None };
     let response = alone.node().transactions.abort_transaction(request).await;
-    response.map(|aborted| aborted.transaction.serial).map_err(|error| error.code.to_owned())
+    response.map(|aborted| aborted.transaction.serial).map_err(|error| error.code.to_string())
 }
 
 /// The partitions that health names for their long transactions.
@@ -56,7 +56,7 @@ async fn a_decided_transaction_is_rejected_and_silence_is_not_taken_for_none() {
     let chosen = |transactions, silent| {
         choose(InquiryResult { transactions, silent }, 2, "tx", None)
             .map(|one| one.serial)
-            .map_err(|error| error.code.to_owned())
+            .map_err(|error| error.code.to_string())
     };
     let (own, serial) = (partition_for("tx", 2).unwrap(), open.serial);
     assert_eq!(chosen(vec![last.clone()], vec![]), Err("transaction_decided".into()));
