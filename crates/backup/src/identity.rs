@@ -52,7 +52,7 @@ impl Identity {
 
 impl Archive {
     /// The store, which requires the marker if that is known. A restore can read it before then.
-    pub(super) async fn store(&self) -> Result<Store, StoreError> {
+    pub async fn store(&self) -> Result<Store, StoreError> {
         let (store, image) = (self.lazy_store.store().await?, self.context.metadata.image());
         let state = self.identity.state.lock();
         // A clone may have a store of its own.
@@ -64,7 +64,7 @@ impl Archive {
     }
 
     /// The store, if it has the cluster's archive, and this history may write to its timeline.
-    pub(super) async fn own_store(&self) -> Result<Store, StoreError> {
+    pub async fn own_store(&self) -> Result<Store, StoreError> {
         let _identifying = self.identity.identifying.lock().await;
         self.check_not_paused()?;
         let mut backoff = Backoff::fixed(POLL);

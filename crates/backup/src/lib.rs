@@ -28,17 +28,15 @@ mod in_flight;
 mod live_log;
 mod recovery;
 mod remote_read;
-mod restore;
-mod settings;
-mod standby;
-mod status;
-#[cfg(test)]
-mod tests;
+pub mod restore;
+pub mod settings;
+pub mod standby;
+pub mod status;
 mod timelines;
 mod transactions;
-mod upload;
+pub mod upload;
 mod verify;
-mod writes;
+pub mod writes;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;
@@ -86,12 +84,12 @@ pub struct Archive {
     /// Where the logs on this node began recently, whether it leads them or not.
     starts: Mutex<HashMap<GroupId, Starts>>,
     /// When the logs on this node had which end, whether it leads them or not.
-    moments: Mutex<HashMap<GroupId, Moments>>,
+    pub moments: Mutex<HashMap<GroupId, Moments>>,
     /// How far the partitions are archived that this node leads.
-    uploads: Mutex<HashMap<GroupId, UploadProgress>>,
+    pub uploads: Mutex<HashMap<GroupId, UploadProgress>>,
     /// When the last complete pass over these partitions began. Records from before it were another leader's, unless that
     /// pass has listed their partition.
-    last_listing: Mutex<Instant>,
+    pub last_listing: Mutex<Instant>,
     /// The settings that this node has archived last. A round of uploads holds the lock.
     last_settings: tokio::sync::Mutex<Option<settings::ArchivedSettings>>,
     /// What has become a segment since the last tail: it tells a standby where to look.
@@ -117,9 +115,11 @@ pub struct Archive {
 
 /// Why records were not archived now.
 #[derive(Debug, thiserror::Error)]
-enum ArchiveError {
+pub enum ArchiveError {
+    /// The object store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The local log cannot be read.
     #[error("a partition cannot be read: {0}")]
     Log(#[from] ReadError),
 }

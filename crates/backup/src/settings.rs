@@ -16,22 +16,24 @@ use chronik_node::data::exposure;
 
 /// How often the leader checks that its settings are the newest in the store. A deposed leader may have written after it, and the
 /// object may be lost or truncated.
-const CHECKED: Duration = Duration::from_secs(30);
+pub const CHECKED: Duration = Duration::from_secs(30);
 /// How long the leader waits for the confirmation that its metadata is current.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The settings that this node has archived last.
-pub(super) struct ArchivedSettings {
-    name: String,
+pub struct ArchivedSettings {
+    /// The name of the object.
+    pub name: String,
     json: Vec<u8>,
     /// The size of the object in bytes.
     size: u64,
-    checked: Instant,
+    /// When it was last known to be the newest in the store.
+    pub checked: Instant,
 }
 
 impl Archive {
     /// Archives the settings if this node leads the metadata, unless the newest ones in the store are those that it wrote last.
-    pub(super) async fn archive_settings(
+    pub async fn archive_settings(
         &self,
         store: &Store,
         cluster: &str,
@@ -74,30 +76,5 @@ impl Archive {
             *last = Some(ArchivedSettings { name, json, size, checked: Instant::now() });
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::test_node::TestNode;
-    use crate::tests::{archive, archived_in, until};
-
-    #[tokio::test]
-    async fn truncated_settings_are_archived_again() {
-        let dir = tempfile::tempdir().unwrap();
-        let alone = TestNode::start(archived_in(dir.path())).await;
-        until("the store is ready", async || archive(&alone).await).await;
-        let (archive, image) = (&alone.node().archive, alone.node().context.metadata.image());
-        let (store, cluster) = (archive.store().await.unwrap(), image.timeline().unwrap());
-        let mut last = None;
-        archive.archive_settings(&store, cluster, &mut last).await.unwrap();
-        let truncated = last.as_ref().unwrap().name.clone();
-        std::fs::write(dir.path().join(&truncated), b"{").unwrap();
-
-        last.as_mut().unwrap().checked -= CHECKED;
-        archive.archive_settings(&store, cluster, &mut last).await.unwrap();
-        assert!(last.unwrap().name > truncated);
-        alone.stop().await;
     }
 }

@@ -14,7 +14,7 @@ use chronik_raft::GroupId;
 use chronik_status::ArchiveReport;
 
 /// A listing that takes longer than this no longer excuses a lag.
-const LISTING_TIMEOUT: Duration = Duration::from_mins(1);
+pub const LISTING_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// How far a node's uploads are behind.
 pub(super) struct Lag {
@@ -102,13 +102,6 @@ impl Archive {
         self.followed_ms.lock().filter(|_| !has_ended)
     }
 
-    /// Like [`Lag::since_ms`], but an unknown lag counts too.
-    #[cfg(test)]
-    pub(super) fn behind_since_ms(&self) -> Option<i64> {
-        let lag = self.lag();
-        lag.since_ms.or((lag.unlisted > 0).then(now_ms))
-    }
-
     pub(super) fn lag(&self) -> Lag {
         let since_listing = self.last_listing.lock().elapsed();
         let expects_listing = since_listing < LISTING_TIMEOUT && self.errors.lock().is_empty();
@@ -148,32 +141,5 @@ impl Archive {
         });
         let since_ms = oldest.chain(self.share_copy.behind_since_ms()).min();
         Lag { since_ms, unlisted }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::time::Instant;
-
-    use super::*;
-    use crate::test_node::TestNode;
-    use crate::tests::{archive, archived_in, until};
-
-    #[tokio::test]
-    async fn the_lag_of_a_new_leader_is_unknown_until_its_listing_ends_or_is_overdue() {
-        let dir = tempfile::tempdir().unwrap();
-        let alone = TestNode::start(archived_in(dir.path())).await;
-        let (archived, topic) = (&alone.node().archive, alone.topic("orders", "-1").await);
-        alone.append(topic, 1).await;
-        until("it is archived", async || archive(&alone).await && archived.behind_since_ms().is_none()).await;
-        // No task runs before the next await.
-        let written_ms = now_ms() - 3_600_000;
-        archived.moments.lock().get_mut(&alone.partition(topic).id()).unwrap().note(written_ms, 1);
-        archived.uploads.lock().clear();
-        let reported = || archived.report().map(|it| (it.behind_since_ms, it.unlisted));
-        assert_eq!(reported(), Some((None, 1)));
-        *archived.last_listing.lock() = Instant::now() - LISTING_TIMEOUT;
-        assert_eq!(reported(), Some((Some(written_ms), 0)));
-        alone.stop().await;
     }
 }

@@ -8,7 +8,7 @@ mod api;
 mod node;
 mod startup;
 #[cfg(test)]
-mod test_node;
+mod tests;
 
 pub use chronik_cluster::snapshots::SnapshotUse;
 pub use chronik_node::base::context::NewId;

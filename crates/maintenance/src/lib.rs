@@ -16,7 +16,7 @@ pub mod erasure;
 mod handover;
 mod loads;
 mod producers;
-mod purge;
+pub mod purge;
 mod repair;
 mod retention;
 mod scrub;
@@ -54,7 +54,8 @@ pub struct Maintenance {
     loads: Loads,
     scrub_states: ScrubStates,
     archive: Arc<Archive>,
-    baselines: Mutex<retention::Baselines>,
+    /// The retention that each topic had before it was shortened.
+    pub baselines: Mutex<retention::Baselines>,
     /// When WAL files were ended for their erasure, in ms since the epoch, by sequence number.
     ended_files: Arc<StateFile<i64>>,
     /// How far the logs of compacted topics are clean.

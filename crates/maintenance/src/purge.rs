@@ -43,10 +43,11 @@ const EXACT_AT_ONCE: usize = 8;
 type ExactPurges = Mutex<Vec<(GroupId, u64)>>;
 
 /// A log that could be purged up to the head of a file.
-struct Due {
-    group: Arc<Group>,
+pub struct Due {
+    /// The Raft group of the log.
+    pub group: Arc<Group>,
     /// The first offset that must stay; `None` if the log has no records.
-    log_start: Option<u64>,
+    pub log_start: Option<u64>,
 }
 
 /// A log that was not purged, and the cause.
@@ -59,7 +60,8 @@ impl Due {
         }
     }
 
-    async fn purge_up_to(self, state: Result<Bytes, String>) -> Result<(), PurgeFailure> {
+    /// Purges the entries that `state` includes, as far as the log start allows.
+    pub async fn purge_up_to(self, state: Result<Bytes, String>) -> Result<(), PurgeFailure> {
         let id = self.group.id();
         let state = state.map_err(|cause| (id, cause))?;
         let limit = self.limit().await.map_err(|e| (id, format!("cannot find the log start: {e}")))?;
@@ -84,7 +86,7 @@ impl Due {
 }
 
 /// Lets the next pass repeat the purges that have failed, and returns the outcome of this one.
-fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> Result<(), String> {
+pub fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> Result<(), String> {
     for (group, _) in failures {
         tried.remove(group);
     }
@@ -215,39 +217,5 @@ impl Maintenance {
         logs.into_iter()
             .filter_map(|due| states.remove(&due.group.id()).map(|state| (due, Ok(state))))
             .collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::test_node::TestNode;
-
-    #[tokio::test]
-    async fn a_corrupt_metadata_entry_is_purged_although_nothing_is_written() {
-        let node = TestNode::start(|_| {}).await;
-        let context = &node.node().context;
-        let log = context.groups.wal().group(METADATA_GROUP);
-        assert!(log.distrust(2) && !context.partitions.unsound().is_empty());
-        let repaired = async {
-            while !context.partitions.unsound().is_empty() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
-            }
-        };
-        tokio::time::timeout(CHECK_INTERVAL * 12, repaired).await.unwrap();
-        node.stop().await;
-    }
-
-    #[tokio::test]
-    async fn a_purge_that_fails_is_the_error_of_its_pass_and_is_repeated() {
-        let node = TestNode::start(|_| {}).await;
-        let group = node.node().context.groups.get(METADATA_GROUP).unwrap();
-        let unreadable = Ok(Bytes::from_static(b"no state"));
-        let failure = Due { group, log_start: None }.purge_up_to(unreadable).await.unwrap_err();
-        let (cause, mut tried) = (failure.1.clone(), HashMap::from([(METADATA_GROUP, 4), (7, 4)]));
-        assert!(conclude(&[failure], &mut tried).unwrap_err().ends_with(&cause));
-        assert_eq!(tried, [(7, 4)].into());
-        assert_eq!(conclude(&[], &mut tried), Ok(()));
-        node.stop().await;
     }
 }

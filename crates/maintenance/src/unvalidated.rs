@@ -37,7 +37,7 @@ impl Maintenance {
     }
 
     /// Checks that the records in `offsets`, which the time index takes for old, are older than `oldest_kept` (ms since the epoch).
-    pub(super) async fn check_age(
+    pub async fn check_age(
         &self,
         partition: &LivePartition,
         offsets: Range<i64>,

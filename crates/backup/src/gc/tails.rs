@@ -23,7 +23,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
 
 impl Archive {
     /// Deletes the tails that are old at `now_ms`. Returns how many.
-    pub(crate) async fn sweep(&self, now_ms: i64) -> Result<usize, StoreError> {
+    pub async fn sweep(&self, now_ms: i64) -> Result<usize, StoreError> {
         let _write = self.writes.begin();
         let (store, image) = (self.own_store().await?, self.context.metadata.image());
         let Some(cluster) = image.timeline() else { return Ok(0) };

@@ -226,6 +226,7 @@ impl Archive {
 #[cfg(test)]
 mod tests {
     use chronik_archive::{CompactedCopy, Moment, ObjectBuilder, Run, names};
+    use chronik_log::BatchBuilder;
     use uuid::Uuid;
 
     use super::*;
@@ -248,7 +249,9 @@ mod tests {
                 bytes: 0,
                 crc: 0,
             };
-            object.push(run, vec![crate::test_node::one_record(1)]);
+            let mut batch = BatchBuilder::new();
+            batch.push(1, None, Some(b"value"));
+            object.push(run, vec![batch.finish().unwrap()]);
             store.write(&name, std::mem::take(&mut object).finish().0).await.unwrap();
         };
         write(names::copy_part("c", topic, 0, &copy, 0, 9), 0, 9).await;

@@ -14,8 +14,8 @@ mod exposure;
 pub(super) mod losses;
 pub(super) mod offsets;
 mod placeholders;
-pub(super) mod records;
-pub(super) mod shares;
+pub mod records;
+pub mod shares;
 pub(super) mod stops;
 mod topics;
 

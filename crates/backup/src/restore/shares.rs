@@ -35,8 +35,9 @@ const NEEDS_UPGRADE: &str =
     "the archive has share groups, which this cluster can store only when all its nodes are upgraded";
 
 /// The share groups of some topics in an archive.
-pub(crate) struct ArchivedShares {
-    pub(crate) snapshots: ShareSnapshots,
+pub struct ArchivedShares {
+    /// The states that have been read so far.
+    pub snapshots: ShareSnapshots,
     /// By partition of the state topic.
     cursors: BTreeMap<i32, Cursor>,
     /// What was imported, by partition and group. To repeat an import would keep an idle partition from quiescing.
@@ -52,12 +53,13 @@ struct Cursor {
 }
 
 impl ArchivedShares {
-    pub(crate) fn of(topics: impl IntoIterator<Item = Uuid>) -> Self {
+    /// The share groups of these topics, none of which is read yet.
+    pub fn of(topics: impl IntoIterator<Item = Uuid>) -> Self {
         Self { snapshots: ShareSnapshots::of(topics), cursors: BTreeMap::new(), imported: Mutex::default() }
     }
 
     /// Applies what is new. The search must include the state topic.
-    pub(crate) async fn read(&mut self, search: &Search) -> Result<(), StoreError> {
+    pub async fn read(&mut self, search: &Search) -> Result<(), StoreError> {
         for partition in search.partitions(SHARE_GROUP_STATE_ID) {
             let Cursor { next, missing_since } = self.cursors.get(&partition).copied().unwrap_or_default();
             let end = search.noted(SHARE_GROUP_STATE_ID, partition);
@@ -195,85 +197,5 @@ impl Archive {
             shares.imported.lock().insert(key, state);
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use chronik_admin_types::v1::RestoreRequest;
-    use chronik_node::base::caller::Requester;
-
-    use super::*;
-    use crate::test_node::TestNode;
-    use crate::tests::{archive, archived_in, until};
-
-    /// Restores a topic with two groups as `copy`, and returns its partition.
-    async fn restore(target: &TestNode, request: RestoreRequest) -> Arc<LivePartition> {
-        let node = target.node();
-        let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
-        assert_eq!((report.groups, report.warnings), (2, Vec::new()));
-        let copy = || node.context.metadata.image().topic("copy").cloned();
-        until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
-        target.partition(copy().unwrap().id)
-    }
-
-    #[tokio::test]
-    async fn a_restored_topic_opens_with_the_state_of_its_share_groups() {
-        let dir = tempfile::tempdir().unwrap();
-        let alone = TestNode::start(archived_in(dir.path())).await;
-        let (node, topic) = (alone.node(), alone.topic("jobs", "-1").await);
-        for timestamp in 0..5 {
-            alone.append(topic, timestamp).await;
-        }
-        let original = alone.partition(topic);
-        let wait_archived = async |groups: &[&str]| {
-            until("the groups are archived", async || {
-                let is_archived = archive(&alone).await && node.archive.behind_since_ms().is_none();
-                let (store, image) = (node.archive.store().await.unwrap(), node.context.metadata.image());
-                let (topics, mut shares) = ([SHARE_GROUP_STATE_ID].into(), ArchivedShares::of([topic]));
-                let search = Search::begin(store, image.cluster_id().unwrap(), &topics, None).await.unwrap();
-                shares.read(&search).await.unwrap();
-                is_archived && shares.snapshots.groups(topic).eq(groups.iter().copied())
-            })
-            .await;
-        };
-        original.reset_share("ahead", 9, None).await.unwrap();
-        original.reset_share("deleted", 1, None).await.unwrap();
-        wait_archived(&["ahead", "deleted"]).await;
-        original.reset_share("working", 2, None).await.unwrap();
-        original.skip_share("working", std::slice::from_ref(&(3..4)), &[]).await.unwrap();
-        original.delete_share("deleted", None).await.unwrap();
-        wait_archived(&["ahead", "working"]).await;
-
-        let request = RestoreRequest {
-            topic: Some("jobs".into()),
-            new_name: Some("copy".into()),
-            ..Default::default()
-        };
-        let copy = restore(&alone, request.clone()).await;
-        let state = |group| {
-            copy.share_state(group).map(|it| (it.start_offset(), it.lag(0..5), it.discarded().count()))
-        };
-        assert_eq!(state("working"), Some((Some(2), Some(2), 1)));
-        assert_eq!(state("ahead"), Some((Some(5), Some(0), 0)));
-        assert_eq!(state("deleted"), None);
-
-        // The first byte is the version of the format. Replicas of earlier releases stop at a version that they do not know.
-        let cluster = node.context.metadata.image().cluster_id().map(str::to_owned);
-        for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 1)] {
-            let other = TestNode::start(|config| {
-                archived_in(dir.path())(config);
-                config.newest_feature_level = Some(level);
-            })
-            .await;
-            let request = RestoreRequest { cluster: cluster.clone(), ..request.clone() };
-            let state = restore(&other, request).await.share_state("working").unwrap();
-            assert_eq!(
-                (state.to_bytes()[0], state.start_offset(), state.discarded().count()),
-                (version, Some(2), 1)
-            );
-            other.stop().await;
-        }
-        alone.stop().await;
     }
 }

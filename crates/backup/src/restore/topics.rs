@@ -93,7 +93,7 @@ impl Archive {
 
     /// The replication factor of a restored topic. A smaller cluster lowers it, but not below its own default: the
     /// other nodes may only be late.
-    pub(super) fn replication_factor(&self, from: &TopicSettings) -> Result<i16, ServiceError> {
+    pub fn replication_factor(&self, from: &TopicSettings) -> Result<i16, ServiceError> {
         let nodes = self.context.metadata.image().brokers().len() as i16;
         let needed = from.replication_factor.min(self.context.live_config.get().replication_factor);
         if nodes < needed {
@@ -156,32 +156,6 @@ impl Archive {
             Ok(()) => Ok(None),
             Err(ProposalError::Refused(e @ MetadataError::TopicExists { .. })) => Ok(Some(e.to_string())),
             Err(e) => Err(e.into()),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::test_node::TestNode;
-    use chronik_admin_types::ErrorCode;
-
-    #[tokio::test]
-    async fn the_replication_factor_is_not_lowered_below_the_default() {
-        for (default, expected) in [(1, Ok(1)), (3, Err(ErrorCode::TooFewNodes))] {
-            let alone = TestNode::start(|config| config.replication_factor = default).await;
-            let from = TopicSettings {
-                name: "orders".into(),
-                id: Uuid::from_u128(7),
-                internal: false,
-                partitions: 1,
-                replication_factor: 3,
-                config: [].into(),
-                origin: None,
-                inherits_from: None,
-            };
-            assert_eq!(alone.node().archive.replication_factor(&from).map_err(|error| error.code), expected);
-            alone.stop().await;
         }
     }
 }

@@ -13,10 +13,8 @@
 //! Must never: continue following once the cluster is promoted, or store an offset beyond the records that it will have.
 
 pub(super) mod log_start;
-mod primary;
-pub(super) mod records;
-#[cfg(test)]
-mod tests;
+pub mod primary;
+pub mod records;
 pub(super) mod topics;
 
 use std::collections::BTreeMap;
@@ -161,7 +159,7 @@ impl Archive {
     }
 
     /// Runs `work` while no partition copies what is archived after its beginning.
-    async fn while_suspended<T>(&self, work: impl Future<Output = T>) -> Result<T, ServiceError> {
+    pub async fn while_suspended<T>(&self, work: impl Future<Output = T>) -> Result<T, ServiceError> {
         let suspend = || {
             let command = Command::SuspendFollowing { until_ms: now_ms() + SUSPENSION_MS };
             self.context.metadata.propose(command, METADATA_TIMEOUT)
@@ -191,7 +189,7 @@ impl Archive {
 
     /// Gives the groups here the offsets that they have committed there, as far as the records will be here.
     /// Returns how many have some, and the transactions whose offsets are left out.
-    async fn follow_offsets(
+    pub async fn follow_offsets(
         &self,
         cluster: &str,
         is_promotion: bool,

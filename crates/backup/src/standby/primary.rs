@@ -25,7 +25,7 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The primary before the promotion.
-pub(super) enum PrimaryState {
+pub enum PrimaryState {
     /// It has made no claim for a while. This is the time of its last one.
     Silent(i64),
     /// Its last claim is recent, and the promotion is forced.
@@ -35,11 +35,11 @@ pub(super) enum PrimaryState {
 }
 
 /// The outcome of fencing.
-pub(super) struct Fencing {
+pub struct Fencing {
     /// Why no fence may reach the primary.
     pub(super) error: Option<String>,
     /// See [`chronik_admin_types::v1::Promoted::primary_was_active`].
-    pub(super) was_active: bool,
+    pub was_active: bool,
 }
 
 impl Archive {
@@ -108,7 +108,7 @@ impl Archive {
     }
 
     /// Leaves a fence for the primary of the `followed` timeline, if that is possible.
-    pub(super) async fn fence_primary(&self, followed: &str, before: PrimaryState) -> Fencing {
+    pub async fn fence_primary(&self, followed: &str, before: PrimaryState) -> Fencing {
         let silent_since_ms = match before {
             PrimaryState::Silent(last_ms) => Some(last_ms),
             PrimaryState::Active => None,

@@ -46,7 +46,7 @@ const CONCURRENT_SEGMENTS: usize = 3;
 
 /// What is known of the archive that is followed.
 #[derive(Default)]
-pub(crate) struct Followed {
+pub struct Followed {
     known: Option<StandbyPartition>,
     /// The transactions in all partitions. They are examined once a partition has reached a commit marker.
     transactions: Option<(Search, Survey)>,
@@ -100,7 +100,7 @@ impl Look {
 
 impl Archive {
     /// Takes over what is new, unless it has just done so or this is no standby.
-    pub(crate) async fn follow_records(&self, followed: &mut Followed) {
+    pub async fn follow_records(&self, followed: &mut Followed) {
         let image = self.context.metadata.image();
         let Some(cluster) = image.actively_following() else {
             *followed = Followed::default();

@@ -12,8 +12,6 @@ pub(super) mod claims;
 mod commands;
 mod fence;
 mod location;
-#[cfg(test)]
-mod tests;
 
 use std::sync::Arc;
 use std::time::Duration;

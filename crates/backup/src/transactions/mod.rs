@@ -35,7 +35,7 @@ const AT_ONCE: usize = 8;
 
 /// The transactions that a restore or a promotion aborts.
 #[derive(Default)]
-pub(super) struct Plan {
+pub struct Plan {
     survey: Survey,
     aborted: BTreeMap<PartitionKey, BTreeMap<i64, i64>>,
 }

@@ -47,9 +47,11 @@ const LISTED_AT_ONCE: usize = 64;
 const LOST_LISTED: Duration = Duration::from_mins(1);
 
 /// A partition that this node leads and archives.
-pub(super) struct LedPartition {
-    pub(super) partition: Arc<LivePartition>,
-    pub(super) progress: UploadProgress,
+pub struct LedPartition {
+    /// This node's replica.
+    pub partition: Arc<LivePartition>,
+    /// How far it is archived.
+    pub progress: UploadProgress,
 }
 
 impl LedPartition {
@@ -102,7 +104,7 @@ impl Archive {
     }
 
     /// Archives what is new. `settings` are those that were archived last.
-    pub(super) async fn round(&self, settings: &mut Option<ArchivedSettings>) -> Result<(), ArchiveError> {
+    pub async fn round(&self, settings: &mut Option<ArchivedSettings>) -> Result<(), ArchiveError> {
         let _write = self.writes.begin();
         self.forget_verified();
         self.remote_reader.segments.evict_unused(self.schedule.daily);
@@ -130,7 +132,7 @@ impl Archive {
     }
 
     /// Makes a claim for the new records and log starts of these partitions, or as a heartbeat.
-    async fn claim_records(
+    pub async fn claim_records(
         &self,
         store: &Store,
         cluster: &str,
@@ -368,7 +370,7 @@ impl Archive {
 /// The layout of the segments that count for this replica. What a leader wrote in a term counts as far as the
 /// replica has records of that term: a partition that was recovered with losses has others after that
 /// (KIP-101).
-fn own_layout(partition: &LivePartition, segments: &[RemoteSegment]) -> Layout {
+pub fn own_layout(partition: &LivePartition, segments: &[RemoteSegment]) -> Layout {
     let own = |segment: &RemoteSegment| {
         let mut part = segment.part;
         let known = partition.end_offset_for(i32::try_from(part.term).unwrap_or(i32::MAX));
@@ -376,33 +378,4 @@ fn own_layout(partition: &LivePartition, segments: &[RemoteSegment]) -> Layout {
         (part.first < part.end).then_some((part, segment.copy))
     };
     Layout(segments.iter().filter_map(own).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{LedPartition, Offsets, UploadProgress, own_layout};
-    use crate::test_node::TestNode;
-    use crate::tests::{archive, archived_in, raise_epoch, until};
-
-    #[tokio::test]
-    async fn a_round_leaves_out_a_partition_whose_term_has_changed_since_its_listing() {
-        let dir = tempfile::tempdir().unwrap();
-        let alone = TestNode::start(archived_in(dir.path())).await;
-        until("the store is ready", async || archive(&alone).await).await;
-        let topic = alone.topic("orders", "-1").await;
-        alone.append(topic, 1).await;
-        let (node, partition) = (alone.node(), alone.partition(topic));
-        let (store, image) = (node.archive.own_store().await.unwrap(), node.context.metadata.image());
-        let (cluster, term) = (image.timeline().unwrap(), partition.ready_term().unwrap());
-        let offsets = Offsets { log_start: 0, local_start: 0, cleaned: 0 };
-        let progress = UploadProgress::of(&own_layout(&partition, &[]), offsets, term);
-        let mut led = vec![LedPartition { partition, progress }];
-        node.archive.claim_records(&store, cluster, &mut led).await.unwrap();
-        assert_eq!(led.len(), 1);
-
-        raise_epoch(&alone, topic, term + 1).await;
-        node.archive.claim_records(&store, cluster, &mut led).await.unwrap();
-        assert!(led.is_empty());
-        alone.stop().await;
-    }
 }

@@ -14,8 +14,10 @@ use crate::Archive;
 
 /// Whole batches with what the archive says of them.
 pub struct Gathered {
-    pub(crate) run: Run,
-    pub(crate) pieces: Vec<Bytes>,
+    /// Which records these are.
+    pub run: Run,
+    /// The bytes of their batches.
+    pub pieces: Vec<Bytes>,
 }
 
 impl Archive {

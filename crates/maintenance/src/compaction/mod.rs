@@ -109,7 +109,7 @@ impl Maintenance {
     }
 
     /// Asks for all cleanings that are due in partitions that this node leads.
-    pub(crate) async fn request_compactions(&self) {
+    pub async fn request_compactions(&self) {
         let request = async |(partition, compaction): (Arc<LivePartition>, Compaction)| {
             self.request_cleaning(&partition, &compaction).await;
         };
@@ -117,7 +117,7 @@ impl Maintenance {
     }
 
     /// Cleans what this node's replicas were asked to clean, one after the other.
-    pub(crate) async fn clean_all(&self) -> Result<(), String> {
+    pub async fn clean_all(&self) -> Result<(), String> {
         let mut result = Ok(());
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
         for partition in self.cleaning_worklist.due(|partition| partition.cleaning().is_some()) {
@@ -298,4 +298,23 @@ impl Maintenance {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cleaning_is_due_when_enough_is_new_or_has_waited_for_long() {
+        let compaction = Compaction {
+            min_lag_ms: 0,
+            max_lag_ms: 1_000,
+            min_dirty_ratio: 0.5,
+            tombstones_ms: 0,
+            segment_bytes: 0,
+            segment_ms: 0,
+        };
+        let cleanable = |dirty_bytes, since_ms| Cleanable { until: 1, bytes: 100, dirty_bytes, since_ms };
+        assert!(is_due(&cleanable(50, None), &compaction, 5_000));
+        assert!(!is_due(&cleanable(49, None), &compaction, 5_000));
+        assert!(!is_due(&cleanable(1, Some(4_001)), &compaction, 5_000));
+        assert!(is_due(&cleanable(1, Some(4_000)), &compaction, 5_000));
+    }
+}

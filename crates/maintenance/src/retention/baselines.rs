@@ -18,7 +18,7 @@ use chronik_raft::GroupId;
 
 /// What this node has seen of the retention settings.
 #[derive(Default)]
-pub(crate) struct Baselines {
+pub struct Baselines {
     /// The metadata and the defaults that were seen last.
     seen: Option<(Arc<MetadataImage>, TopicDefaults)>,
     /// Whether the cluster was below feature level 14 then.
@@ -40,7 +40,7 @@ impl Baselines {
     }
 
     /// Catches up with the metadata. It runs after every change, so it visits only the affected topics.
-    pub(super) fn observe(&mut self, context: &Context) {
+    pub fn observe(&mut self, context: &Context) {
         let (image, defaults) = (context.metadata.image(), context.topic_defaults());
         let seen = self.seen.replace((image.clone(), defaults.clone()));
         let with_same_defaults = seen.as_ref().filter(|(_, earlier)| *earlier == defaults);

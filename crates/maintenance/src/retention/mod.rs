@@ -8,8 +8,6 @@
 //! of partitions at once. With an archive: let go of what is not there yet.
 
 mod baselines;
-#[cfg(test)]
-mod tests;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -84,7 +82,8 @@ async fn follow_changes(maintenance: Arc<Maintenance>, task: Task) {
 }
 
 impl Maintenance {
-    pub(crate) async fn enforce_retention(&self) -> Result<(), String> {
+    /// Checks each partition that this node leads once, and deletes its expired records.
+    pub async fn enforce_retention(&self) -> Result<(), String> {
         let apply = async |partition: Arc<LivePartition>| {
             // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
             tokio::task::yield_now().await;

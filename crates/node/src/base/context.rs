@@ -82,7 +82,7 @@ impl Context {
     }
 
     /// Whether this node rejects the records of clients, because a standby of the cluster was promoted.
-    pub(crate) fn is_fenced(&self) -> bool {
+    pub fn is_fenced(&self) -> bool {
         // The flag is cleared after the metadata has recorded the fence, so it is read first.
         self.has_unrecorded_fence.load(Ordering::Acquire)
             || !self.metadata.image().timelines().fences().is_empty()

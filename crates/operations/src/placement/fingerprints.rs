@@ -111,7 +111,7 @@ impl Placement {
 }
 
 /// The offset before which the log's entries order the removal of tombstones; `None` if the log cannot be applied.
-fn no_tombstones(groups: &Groups, group: GroupId) -> Option<u64> {
+pub fn no_tombstones(groups: &Groups, group: GroupId) -> Option<u64> {
     let scratch = LivePartition::new(group, Uuid::nil(), 0, Arc::default());
     groups.replay(group, Arc::new(PartitionMachine(scratch.clone()))).ok()?;
     let order = scratch.broken().is_none().then(|| scratch.cleaning().unwrap_or_default())?;
@@ -162,7 +162,6 @@ mod tests {
     use chronik_wal::{Body, Entry, LogId, Options, Wal};
 
     use super::*;
-    use crate::test_node::TestNode;
 
     const ENTRIES: u64 = 300;
 
@@ -205,21 +204,6 @@ mod tests {
         assert!(!of_log(Some(ENTRIES - 7), 0, 7 * PAGE).can_follow(&source));
         assert!(!of_log(Some(ENTRIES - 1), 0, 0).can_follow(&source), "the last records are always read");
         assert!(!Fingerprint::default().can_follow(&source));
-    }
-
-    #[tokio::test]
-    async fn the_removal_of_tombstones_is_read_from_the_entries() {
-        let alone = TestNode::start(|_| {}).await;
-        let topic = alone.topic("table", "-1").await;
-        let (partition, groups) = (alone.partition(topic), alone.node().context.groups.clone());
-        for _ in 0..3 {
-            alone.append(topic, chronik_cluster::now_ms()).await;
-        }
-        for tombstones in [0, 2] {
-            partition.propose_cleaning(2, tombstones, 0).await.unwrap();
-            assert_eq!(no_tombstones(&groups, partition.id()), tombstones.try_into().ok());
-        }
-        alone.stop().await;
     }
 
     #[test]

@@ -8,7 +8,7 @@
 //!   [`logs`], which [`fingerprints`] compares.
 
 mod drain;
-mod fingerprints;
+pub mod fingerprints;
 mod leadership;
 mod logs;
 mod moves;

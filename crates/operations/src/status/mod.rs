@@ -168,7 +168,7 @@ impl StatusService {
 
     /// The state of the whole cluster. The metadata and the leaderships are those that this node knows now, so that a caller sees
     /// its own changes. The reports of the nodes are at most a second old.
-    pub(crate) async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
+    pub async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
         self.with_reports(|collected| Arc::new(self.compose(collected))).await
     }
 

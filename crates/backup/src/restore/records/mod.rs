@@ -41,7 +41,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long to wait after a failure.
 const PAUSE: Duration = Duration::from_secs(10);
 /// How long a promotion without the archive still tries to read the last records from it.
-const LAST_RECORDS_WITHIN: Duration = Duration::from_secs(20);
+pub const LAST_RECORDS_WITHIN: Duration = Duration::from_secs(20);
 /// How many partitions are restored at the same time. Each holds one object.
 const AT_ONCE: usize = 3;
 /// The size from which on batches make an entry of the log.
@@ -56,51 +56,68 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Why a partition did not get its records now.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
+    /// The object store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The records cannot be appended.
     #[error(transparent)]
     Append(#[from] AppendError),
+    /// The log start cannot be moved.
     #[error(transparent)]
     Begin(#[from] DeleteError),
+    /// The state of its share groups cannot be stored.
     #[error("its share groups cannot be stored: {0}")]
     Share(#[from] ShareError),
+    /// The log has other records at this offset.
     #[error("its log has different records at offset {0}")]
     Taken(i64),
+    /// The archive has lost this many records.
     #[error("{0} archived records are no longer in the archive")]
     Gone(i64),
+    /// The archived records at this offset are corrupt.
     #[error("the records at offset {0} are corrupt in the archive")]
     Corrupt(i64),
+    /// The archive lacks offsets, and that has not been accepted.
     #[error("the archive has a gap: {0}")]
     Gap(Gap),
+    /// The source has undeleted the records from this offset on.
     #[error(
         "the records from offset {0} on were undeleted in the other cluster, and are gone here; delete the topic here to copy it again"
     )]
     Undeleted(i64),
+    /// The source has compacted the records from this offset on.
     #[error(
         "the records from offset {0} on were compacted before they were copied here; delete the topic here to copy it again"
     )]
     Compacted(i64),
+    /// The transaction that ends at this offset is incomplete in the archive.
     #[error(
         "the transaction that ends at offset {0} is not completely archived; see backup status in the other cluster"
     )]
     Withheld(i64),
+    /// The restore has ended meanwhile.
     #[error("the partition no longer follows the archive")]
     Over,
+    /// The disk has too little free space.
     #[error("{0}")]
     DiskSpaceLevel(String),
+    /// A change of the metadata has failed.
     #[error("the metadata: {0}")]
     Metadata(String),
 }
 
 /// A partition led here that gets records from an archive.
 pub struct LedPartition {
-    pub(crate) partition: Arc<LivePartition>,
+    /// This node's replica.
+    pub partition: Arc<LivePartition>,
     /// The term in which this node leads it. In another one, another leader may have continued.
-    pub(crate) term: u64,
-    pub(crate) name: String,
-    pub(crate) from: Restoring,
+    pub term: u64,
+    /// Such as `orders-3`.
+    pub name: String,
+    /// Where its records come from.
+    pub from: Restoring,
     /// Whether the cluster was a standby when `from` was read. Its promotion changes `from`.
-    is_standby: bool,
+    pub is_standby: bool,
 }
 
 impl LedPartition {
@@ -130,10 +147,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
 impl Archive {
     /// The partitions led here that get records from an archive and that are `wanted`: by what they get,
     /// where they end, and whether they are to continue following.
-    pub(crate) fn led_from_archive(
-        &self,
-        wanted: impl Fn(&Restoring, i64, bool) -> bool,
-    ) -> Vec<LedPartition> {
+    pub fn led_from_archive(&self, wanted: impl Fn(&Restoring, i64, bool) -> bool) -> Vec<LedPartition> {
         let image = self.context.metadata.image();
         let led = |partition: Arc<LivePartition>| {
             let (topic, index, assigned) = image.partition(partition.id())?;
@@ -153,7 +167,7 @@ impl Archive {
 
     /// Fails unless all of them have their records now. `silent` is since when the store has not answered.
     /// After a while, the partitions of a promotion without the archive continue with what they have.
-    async fn restore_all_records(
+    pub async fn restore_all_records(
         &self,
         wanted: Vec<LedPartition>,
         silent: &mut Option<Instant>,
@@ -384,7 +398,7 @@ impl Archive {
     }
 
     /// Lets a complete partition accept writes, or its link continue, unless the cluster is a standby.
-    async fn finish(
+    pub async fn finish(
         &self,
         LedPartition { partition, term, from, is_standby, .. }: &LedPartition,
     ) -> Result<(), RestoreError> {
@@ -480,6 +494,3 @@ impl Run {
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -50,15 +50,18 @@ const MAX_REPORTED: usize = 100;
 /// What there is to read from an offset on, as reported by the partition's leader.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Unread {
-    pub(crate) group: GroupId,
-    pub(crate) offset: i64,
+    /// The Raft group of the partition.
+    pub group: GroupId,
+    /// The offset of the request.
+    pub offset: i64,
     /// How many transaction markers and compacted offsets come before the first unread record. Many consumers commit the
     /// offset of a marker when they have read everything.
     #[serde(default)]
     pub(crate) markers: i64,
     /// The timestamp of the first unread record that still exists.
-    pub(crate) written_ms: Option<i64>,
-    pub(crate) expiring: Option<ExpiringRecords>,
+    pub written_ms: Option<i64>,
+    /// The unread records that retention is about to delete.
+    pub expiring: Option<ExpiringRecords>,
 }
 
 /// What is written at an offset.
@@ -127,7 +130,7 @@ pub struct TopicLag {
 
 impl ConsumerGroups {
     /// What there is to read from these offsets on, in the partitions that this node leads.
-    pub(crate) async fn unread_here(&self, offsets: &[(GroupId, i64)]) -> Vec<Unread> {
+    pub async fn unread_here(&self, offsets: &[(GroupId, i64)]) -> Vec<Unread> {
         let deadline = Instant::now() + LOOKING;
         let mut reports = Vec::with_capacity(offsets.len());
         for &(group, offset) in offsets {
@@ -405,7 +408,6 @@ pub fn expiring(topics: &[TopicLag]) -> Vec<ExpiringReport> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_node::{TEST_TIMEOUT, TestNode};
 
     fn partition(
         topic: &str,
@@ -455,33 +457,5 @@ mod tests {
             (reports.len(), &reports[0].partitions[..], reports[0].records, reports[0].at_ms),
             (1, &[0, 2][..], 6, 80)
         );
-    }
-
-    #[tokio::test]
-    async fn the_leader_says_how_old_the_first_unread_record_is_and_when_it_goes() {
-        let alone =
-            TestNode::start(|config| config.upkeep.retention_check_interval = TEST_TIMEOUT * 100).await;
-        let hour = 3_600_000;
-        let (kept, limited) = (alone.topic("kept", "-1").await, alone.topic("limited", "3600000").await);
-        let old = now_ms() - hour * 9 / 10;
-        for topic in [kept, limited] {
-            alone.append(topic, old).await;
-            alone.append(topic, now_ms()).await;
-        }
-        let groups = [kept, limited].map(|topic| alone.partition(topic).id());
-        let reports = alone
-            .node()
-            .consumer_groups
-            .unread_here(&[(groups[0], 0), (groups[1], 0), (groups[1], 1), (99, 0)])
-            .await;
-        let said: Vec<_> =
-            reports.iter().map(|u| (u.group, u.offset, u.written_ms == Some(old), u.expiring)).collect();
-        let soon = Some(ExpiringRecords { records: 1, at_ms: old + hour + 1 });
-        assert_eq!(
-            said,
-            [(groups[0], 0, true, None), (groups[1], 0, true, soon), (groups[1], 1, false, None)],
-            "what this node does not lead it knows nothing of"
-        );
-        alone.stop().await;
     }
 }

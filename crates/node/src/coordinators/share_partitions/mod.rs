@@ -62,7 +62,7 @@ impl SharePartitions {
     }
 
     /// Creates the group's state with the log start offset, or adopts the state that exists.
-    pub(crate) async fn initialize_at_start(
+    pub async fn initialize_at_start(
         &self,
         group: &str,
         partitions: &[TopicPartition],
@@ -192,28 +192,5 @@ impl SharePartitions {
             results[at] = reply.map_or(Err(unavailable), |outcome| outcome.map_err(from_code));
         }
         results
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::test_node::TestNode;
-
-    #[tokio::test]
-    async fn an_initialization_at_the_start_never_rewinds_a_group() {
-        let alone = TestNode::start(|_| {}).await;
-        let topic = alone.topic("jobs", "-1").await;
-        for timestamp in 0..3 {
-            alone.append(topic, timestamp).await;
-        }
-        let leaders = SharePartitions::new(alone.node().context.clone());
-        assert_eq!(leaders.import("imported", &[((topic, 0), Progress::StartOffset(2))]).await, [Ok(true)]);
-        for (group, start_offset) in [("new", 0), ("imported", 2)] {
-            assert_eq!(leaders.initialize_at_start(group, &[(topic, 0)]).await, [Ok(())]);
-            let offsets = leaders.describe(group, &[(topic, 0)]).await[0].unwrap();
-            assert_eq!((offsets.start_offset, offsets.lag), (start_offset, 3 - start_offset));
-        }
-        alone.stop().await;
     }
 }

@@ -48,7 +48,7 @@ impl Transactions {
 }
 
 /// The open transaction that an operator means. `partitions` is the number of those of `__transaction_state`.
-pub(super) fn choose(
+pub fn choose(
     unfinished: InquiryResult,
     partitions: u32,
     id: &str,

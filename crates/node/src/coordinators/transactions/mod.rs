@@ -10,13 +10,11 @@
 //! - [`admin`]: the requests of the admin API. Those of Kafka clients are in [`crate::api`].
 
 mod abandoned;
-mod admin;
+pub mod admin;
 mod incomplete;
 mod markers;
 mod recovered;
-#[cfg(test)]
-mod tests;
-mod unfinished;
+pub mod unfinished;
 
 use std::sync::Arc;
 

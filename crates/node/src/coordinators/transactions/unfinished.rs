@@ -20,15 +20,19 @@ use chronik_metadata::TRANSACTION_STATE;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Unfinished {
     /// The transactional id.
-    pub(crate) id: String,
-    pub(crate) producer: ProducerEpoch,
-    pub(crate) serial: i64,
+    pub id: String,
+    /// The producer that has begun it.
+    pub producer: ProducerEpoch,
+    /// Its number among the transactions of the id.
+    pub serial: i64,
     /// `None` while it is open.
-    pub(crate) decided: Option<Outcome>,
+    pub decided: Option<Outcome>,
     /// When the latest transaction of the id began, in ms since the epoch.
-    pub(crate) started_ms: i64,
-    pub(crate) timeout_ms: i32,
-    pub(crate) partitions: Partitions,
+    pub started_ms: i64,
+    /// How long it may stay open.
+    pub timeout_ms: i32,
+    /// The partitions that it includes.
+    pub partitions: Partitions,
 }
 
 impl Unfinished {
@@ -59,10 +63,11 @@ impl Unfinished {
 
 /// What the coordinators have answered.
 #[derive(Debug, Default)]
-pub(crate) struct InquiryResult {
-    pub(crate) transactions: Vec<Unfinished>,
+pub struct InquiryResult {
+    /// The transactions of the coordinators that have responded.
+    pub transactions: Vec<Unfinished>,
     /// The partitions of `__transaction_state` whose coordinator did not respond.
-    pub(crate) silent: Vec<u32>,
+    pub silent: Vec<u32>,
 }
 
 /// Asks a node for the unfinished transactions that it coordinates.
@@ -100,7 +105,7 @@ impl LeaderCall for Abort {}
 
 impl Transactions {
     /// Asks all coordinators.
-    pub(crate) async fn unfinished(&self, inquiry: &Inquiry) -> InquiryResult {
+    pub async fn unfinished(&self, inquiry: &Inquiry) -> InquiryResult {
         self.unfinished_within(Timeouts::once(PATIENCE), inquiry).await
     }
 

@@ -105,7 +105,7 @@ pub(crate) fn warnings(
 
 /// Whether a letter in the topic `target` can become a record of one of `sources`, directly or as the letter of further
 /// groups. `topics_of` returns the topics that a group reads.
-pub(crate) async fn is_loop<F: Future<Output = Result<BTreeSet<String>, ServiceError>>>(
+pub async fn is_loop<F: Future<Output = Result<BTreeSet<String>, ServiceError>>>(
     image: &MetadataImage,
     sources: BTreeSet<String>,
     target: &str,
@@ -122,28 +122,4 @@ pub(crate) async fn is_loop<F: Future<Output = Result<BTreeSet<String>, ServiceE
         }
     }
     Ok(false)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::ready;
-
-    use super::*;
-    use crate::base::errors::stopping;
-    use crate::test_node::TestNode;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn a_group_with_unknown_topics_does_not_rule_out_a_loop() {
-        let running = TestNode::start(|_| {}).await;
-        let changes = [("errors.deadletterqueue.topic.name".to_owned(), Some("dlq.a".to_owned()))];
-        running.node().topics.store_group_config("other".into(), changes.into(), false).await.unwrap();
-        let image = running.node().context.metadata.image();
-        let only = |topic: &str| BTreeSet::from([topic.to_owned()]);
-        for (topics, expected) in
-            [(Ok(only("dlq.b")), Ok(true)), (Ok(only("jobs")), Ok(false)), (Err(stopping()), Err(stopping()))]
-        {
-            assert_eq!(is_loop(&image, only("dlq.a"), "dlq.b", |_| ready(topics.clone())).await, expected);
-        }
-        running.stop().await;
-    }
 }

@@ -22,10 +22,12 @@ use chronik_raft::GroupId;
 /// A deletion that is passed on to the partition's leader.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ForwardedDeletion {
-    group: GroupId,
+    /// The Raft group of the partition.
+    pub group: GroupId,
     /// As in the protocol: -1 is the high watermark.
-    offset: i64,
-    timeout_ms: u64,
+    pub offset: i64,
+    /// How long the leader may take.
+    pub timeout_ms: u64,
 }
 
 /// The response to a forwarded deletion: the log start offset, or an error code with its message.
@@ -146,27 +148,4 @@ fn failure(e: DeleteError) -> Failure {
         DeleteError::OutOfRange { .. } => ResponseError::OffsetOutOfRange,
     };
     Failure::new(error, e.to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::test_node::{TEST_TIMEOUT, TestNode};
-
-    #[tokio::test]
-    async fn a_forwarded_deletion_returns_the_log_start_or_the_error() {
-        let alone =
-            TestNode::start(|config| config.upkeep.retention_check_interval = TEST_TIMEOUT * 360).await;
-        let topic = alone.topic("orders", "-1").await;
-        alone.append(topic, 1).await;
-        let passed_on = async |group, offset| {
-            let request = ForwardedDeletion { group, offset, timeout_ms: 10_000 };
-            alone.node().records.clone().delete_forwarded(request).await.unwrap().map_err(|(code, _)| code)
-        };
-        let group = alone.partition(topic).id();
-        assert_eq!(passed_on(group, 1).await, Ok(1));
-        assert_eq!(passed_on(group, 2).await, Err(ResponseError::OffsetOutOfRange.code()));
-        assert_eq!(passed_on(group + 1000, 1).await, Err(ResponseError::NotLeaderOrFollower.code()));
-        alone.stop().await;
-    }
 }

@@ -9,7 +9,7 @@
 //! - [`disk_pressure`]: rejecting records while disks are nearly full;
 //! - [`waiting`]: the batches that have waited too long for their quorum.
 
-mod deletion;
+pub mod deletion;
 mod disk_pressure;
 mod fetch;
 mod forwarding;

@@ -208,7 +208,7 @@ impl Records {
     }
 
     /// Appends records that the brokers write to one of their own topics, here or at its leader.
-    pub(crate) async fn append_own(
+    pub async fn append_own(
         &self,
         group: GroupId,
         records: Bytes,

@@ -93,7 +93,7 @@ impl Topics {
     }
 
     /// Stores validated changes of a group's settings, waits until this node knows of them, and returns all its values.
-    pub(crate) async fn store_group_config(
+    pub async fn store_group_config(
         &self,
         group: String,
         changes: BTreeMap<String, Option<String>>,

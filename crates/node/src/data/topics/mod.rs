@@ -13,8 +13,6 @@ pub mod internal;
 mod kafka;
 pub mod producer_ids;
 mod static_configs;
-#[cfg(test)]
-mod tests;
 mod view;
 
 use std::collections::{BTreeMap, HashMap};

@@ -195,10 +195,7 @@ impl TopicChanges {
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
-
     use super::*;
-    use crate::test_node::{TEST_TIMEOUT, TestNode};
 
     fn group(name: &str, offsets: &[(&str, i32, i64)]) -> GroupReport {
         GroupReport {
@@ -227,36 +224,5 @@ mod tests {
             [("far behind", 90), ("behind", 60)],
             "what was deleted before is not lost again"
         );
-    }
-
-    #[tokio::test]
-    async fn a_dry_run_reports_what_retention_deletes() {
-        let alone =
-            TestNode::start(|config| config.upkeep.retention_check_interval = TEST_TIMEOUT * 360).await;
-        let topic = alone.topic("orders", "-1").await;
-        for timestamp in [1_000, 2_000, now_ms()] {
-            alone.append(topic, timestamp).await;
-        }
-        let before = alone.partition(topic).log_bytes();
-        let alter = async |dry_run| {
-            let config = BTreeMap::from([("retention.ms".to_owned(), Some("60000".to_owned()))]);
-            let request = AlterTopicRequest { config, dry_run, ..AlterTopicRequest::default() };
-            alone.node().topic_changes.alter_topic("orders".into(), request).await.unwrap()
-        };
-        let effect = alter(true).await.effect.unwrap();
-        alone.node().maintenance.enforce_retention().await.unwrap();
-        assert_eq!(alone.partition(topic).bounds(), (0, 3), "a dry run changes nothing");
-        alter(false).await;
-        alone.node().maintenance.enforce_retention().await.unwrap();
-        assert_eq!((effect.records, alone.partition(topic).bounds()), (2, (2, 3)));
-        assert_eq!(effect.bytes, before - alone.partition(topic).log_bytes());
-        let deleted = alone
-            .node()
-            .topic_changes
-            .delete_topic("orders".into(), DeleteTopicRequest::default())
-            .await
-            .unwrap();
-        assert_eq!(deleted.message, "topic orders deleted: 1 record in 1 partition");
-        alone.stop().await;
     }
 }

@@ -8,8 +8,6 @@
 
 mod records;
 mod report;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -9,9 +9,9 @@ use chronik_admin_types::v1::{
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
+use super::{archive, archived_in, until};
 use crate::HostName;
-use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
-use crate::tests::{archive, archived_in, until};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_archive::{Object, names};
 use chronik_cluster::now_ms;
 use chronik_node::base::errors::ServiceError;

@@ -1,10 +1,11 @@
 //! Topics of a node that runs alone.
 
+use std::time::Duration;
+
 use kafka_protocol::error::ResponseError;
 
-use super::*;
 use crate::Host;
-use crate::test_node::{TEST_TIMEOUT, TestNode};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 use chronik_kafka::backend::{Identity, TopicRef};
 use chronik_wal::disk::MemoryDisk;
 

@@ -9,8 +9,10 @@ use kafka_protocol::error::ResponseError;
 use tempfile::TempDir;
 use uuid::Uuid;
 
-use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
-use crate::tests::{archive, archived_in, assert_epoch_ends, content, raise_epoch, until};
+use super::{archive, archived_in, assert_epoch_ends, content, is_current, raise_epoch, until};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
+use chronik_backup::standby::primary::PrimaryState;
+use chronik_backup::standby::records::Followed;
 use chronik_log::BatchBuilder;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_metadata::Command;
@@ -80,8 +82,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
             .put_offsets("billing", vec![("orders".into(), 0, 1000, String::new())], false)
             .await
     );
-    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
-        .await;
+    until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
 
     regions.copy();
     let standby = TestNode::start(archived_in(regions.standby.path())).await;
@@ -106,12 +107,10 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     // An object that is late is waited for.
     let known = regions.tails();
     lead.append(orders, 2).await;
-    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
-        .await;
+    until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
     let late: BTreeSet<_> = regions.tails().difference(&known).cloned().collect();
     lead.append(orders, 2).await;
-    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
-        .await;
+    until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
     copy(regions.lead.path(), regions.standby.path(), &|path| late.contains(path));
     until("the gap is reported", async || {
         standby
@@ -191,8 +190,7 @@ async fn a_standby_continues_from_a_log_start_within_a_batch() {
     let lead = TestNode::start(archived_in(regions.lead.path())).await;
     let orders = lead.topic("orders", "-1").await;
     lead.append(orders, 1).await;
-    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
-        .await;
+    until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
     regions.copy();
     let standby = TestNode::start(archived_in(regions.standby.path())).await;
     let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
@@ -239,10 +237,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     let mut tails = Vec::new();
     for timestamp in 0..3 {
         lead.append(orders, timestamp).await;
-        until("it is archived", async || {
-            archive(&lead).await && lead.node().archive.behind_since_ms().is_none()
-        })
-        .await;
+        until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
         tails.push(regions.tails());
     }
     let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
@@ -296,10 +291,7 @@ async fn a_promoted_partition_lacks_what_was_archived_after_the_promotion_had_ex
     let orders = lead.topic("orders", "-1").await;
     let append = async || {
         lead.append(orders, 1).await;
-        until("it is archived", async || {
-            archive(&lead).await && lead.node().archive.behind_since_ms().is_none()
-        })
-        .await;
+        until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
         regions.copy();
     };
     append().await;
@@ -314,7 +306,7 @@ async fn a_promoted_partition_lacks_what_was_archived_after_the_promotion_had_ex
     let examine = async {
         append().await;
         append().await;
-        archived.follow_records(&mut super::records::Followed::default()).await;
+        archived.follow_records(&mut Followed::default()).await;
         follower.bounds()
     };
     assert_eq!(archived.while_suspended(Box::pin(examine)).await.unwrap(), (0, 1));
@@ -331,14 +323,13 @@ async fn a_primary_that_is_silent_in_a_replicated_store_may_be_running() {
     let regions = Regions { lead: tempfile::tempdir().unwrap(), standby: tempfile::tempdir().unwrap() };
     let lead = TestNode::start(archived_in(regions.lead.path())).await;
     lead.append(lead.topic("orders", "-1").await, 1).await;
-    until("it is archived", async || archive(&lead).await && lead.node().archive.behind_since_ms().is_none())
-        .await;
+    until("it is archived", async || archive(&lead).await && is_current(&lead)).await;
     let cluster = lead.node().context.metadata.image().cluster_id().unwrap().to_owned();
     lead.stop().await;
     regions.copy();
     for (store, may_be_running) in [(&regions.lead, false), (&regions.standby, true)] {
         let standby = TestNode::start(archived_in(store.path())).await;
-        let silent = super::primary::PrimaryState::Silent(i64::MAX);
+        let silent = PrimaryState::Silent(i64::MAX);
         assert_eq!(standby.node().archive.fence_primary(&cluster, silent).await.was_active, may_be_running);
         standby.stop().await;
     }

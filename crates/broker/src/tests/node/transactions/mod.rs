@@ -3,21 +3,22 @@
 mod incomplete;
 mod operators;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use kafka_protocol::error::ResponseError;
 use tokio::time::sleep;
 
-use super::*;
 use crate::Host;
-use crate::test_node::{TEST_TIMEOUT, TestNode};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 use chronik_history::{Entry, Wanted};
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{
     Addition, Identity, InTransaction, ProduceBatch, ProduceOptions, ProducerIdentity, TransactionApi,
 };
 use chronik_log::{BatchBuilder, Limits, ProducerEpoch, validate_produce};
+use chronik_metadata::TRANSACTION_STATE;
 use chronik_partition::{Isolation, NewBatch};
 use chronik_wal::disk::MemoryDisk;
 

@@ -1,13 +1,10 @@
 //! A whole node, with a directory for an object store.
 
-use std::path::Path;
-use std::time::Duration;
-
 use chronik_admin_types::v1::RestoreRequest;
-use chronik_config::{NodeConfig, ObjectStoreConfig};
 use uuid::Uuid;
 
-use crate::test_node::{TEST_TIMEOUT, TestNode};
+use super::{archive, archived_in, assert_epoch_ends, content, is_current, raise_epoch, until};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 use chronik_archive::access::{self, Way};
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings};
@@ -18,25 +15,6 @@ use chronik_metadata::{Command, HidingKey};
 use chronik_sasl::{ScramCredential, ScramMechanism, UserChange};
 
 const SETTLES_MS: i64 = 15 * 60 * 1000;
-
-pub(super) fn archived_in(dir: &Path) -> impl FnOnce(&mut NodeConfig) {
-    let store = ObjectStoreConfig::directory(dir);
-    move |config| config.object_store = Some(store)
-}
-
-/// Archives what is new, and returns whether that succeeded.
-pub(super) async fn archive(alone: &TestNode) -> bool {
-    let archive = &alone.node().archive;
-    // A round of the node's own task would archive some of the same records.
-    let other_rounds = async || {
-        let have_ended = archive.upload_barrier();
-        until("other rounds have ended", async || have_ended()).await;
-    };
-    other_rounds().await;
-    let result = archive.round(&mut None).await;
-    other_rounds().await;
-    result.is_ok()
-}
 
 async fn extent(alone: &TestNode, topic: Uuid, at_ms: Option<i64>) -> Option<Extent> {
     let image = alone.node().context.metadata.image();
@@ -64,53 +42,6 @@ async fn a_node_that_stops_archives_its_last_records_and_settings() {
 
 fn all(end: i64) -> Extent {
     Extent { start: 0, end, missing: 0 }
-}
-
-pub(super) async fn until(what: &str, condition: impl AsyncFn() -> bool) {
-    let waiting = async {
-        while !condition().await {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(TEST_TIMEOUT * 3, waiting).await.expect(what);
-}
-
-/// Raises the leader epoch of a topic to at least `epoch`, and returns it.
-pub(super) async fn raise_epoch(alone: &TestNode, topic: Uuid, epoch: u64) -> i32 {
-    let partition = alone.partition(topic);
-    until("the epoch is raised", async || {
-        partition.raise_leader_epoch(epoch).await;
-        partition.ready_term() >= Some(epoch)
-    })
-    .await;
-    partition.applied_term() as i32
-}
-
-/// Asserts that a consumer with the original's `epoch` accepts the topic's, and keeps a position up to `end`.
-pub(super) fn assert_epoch_ends(alone: &TestNode, topic: Uuid, epoch: i32, end: i64) {
-    let partition = alone.partition(topic);
-    assert!(partition.applied_term() as i32 > epoch);
-    let is_copy = alone.node().context.metadata.image().is_copy(partition.id());
-    for epoch in [1, epoch] {
-        assert_eq!(partition.end_offset_for_consumer(epoch, is_copy).map(|(_, end)| end), Some(end));
-    }
-}
-
-/// All that a consumer gets of a topic, without the leader epochs.
-pub(super) async fn content(alone: &TestNode, topic: Uuid) -> (std::ops::Range<i64>, Vec<u8>) {
-    let (partition, mut records) = (alone.partition(topic), Vec::new());
-    let (mut at, end) = partition.bounds();
-    let start = at;
-    while at < end {
-        let slice = partition.read(at, usize::MAX, true).await.unwrap();
-        at = slice.offsets.end;
-        for batch in slice.batches().map(Result::unwrap) {
-            records.extend_from_slice(&batch.header.base_offset.to_be_bytes());
-            records.extend_from_slice(&(batch.header.size as u32 - 12).to_be_bytes());
-            records.extend_from_slice(batch.rest());
-        }
-    }
-    (start..end, records)
 }
 
 #[tokio::test]
@@ -465,7 +396,7 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
     std::fs::remove_dir_all(folder).unwrap();
     assert_eq!(alone.node().archive.verify("orders", 0, 0).await.unwrap().missing, 3);
-    alone.node().archive.remote_reader.segments.forget();
+    alone.node().archive.drop_cache();
     let lost = partition.read(1, 1, true).await;
     assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");
     let incomplete = || alone.node().archive.report().unwrap().incomplete;
@@ -501,7 +432,7 @@ async fn of_a_log_that_was_recovered_with_losses_the_records_that_count_are_read
         .write_segment(image.cluster_id().unwrap(), run, others.pieces)
         .await
         .unwrap();
-    archived.remote_reader.segments.forget();
+    archived.drop_cache();
     let mut times = Vec::new();
     for offset in 0..3 {
         let slice = alone.partition(lost).read(offset, 1, true).await.unwrap();
@@ -633,7 +564,7 @@ async fn records_that_are_deleted_before_they_are_due_become_one_segment() {
     let (archived, topic) = (&alone.node().archive, alone.topic("orders", "-1").await);
     for end in 1..=5 {
         alone.append(topic, end).await;
-        until("it is archived", async || archive(&alone).await && archived.behind_since_ms().is_none()).await;
+        until("it is archived", async || archive(&alone).await && is_current(&alone)).await;
         alone.partition(topic).propose_log_start(end).await.unwrap();
     }
     archived.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();

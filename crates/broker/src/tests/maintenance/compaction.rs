@@ -1,12 +1,16 @@
 //! Compaction on a node that runs alone.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_cluster::now_ms;
 use chronik_log::{
     BatchBuilder, Limits, Marker, NewMarker, Outcome, ProducerEpoch, RecordSet, batches, validate_produce,
 };
-use chronik_partition::NewBatch;
+use chronik_partition::{CleanedLog, LivePartition, NewBatch};
+use futures::StreamExt;
 
-use super::*;
-use crate::test_node::{TEST_TIMEOUT, TestNode};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 
 const COMPACTED: [(&str, &str); 3] =
     [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0.1")];
@@ -117,7 +121,7 @@ async fn records_count_as_compacted_when_they_are_and_not_when_that_is_requested
     let all = partition.uncompacted_bytes();
     partition.propose_cleaning(3, 0, now_ms()).await.unwrap();
     assert!(all > 0 && partition.uncompacted_bytes() == all);
-    let wal = alone.node().maintenance.context.groups.wal().clone();
+    let wal = alone.node().context.groups.wal().clone();
     wal.end_file(wal.tail_file());
     let clean = async {
         while partition.clean(&wal, CleanedLog::default()).await.unwrap().below < 3 {
@@ -196,21 +200,4 @@ async fn old_transaction_markers_leave_a_small_topic() {
         assert_eq!(read(&partition).await, left);
     }
     alone.stop().await;
-}
-
-#[test]
-fn a_cleaning_is_due_when_enough_is_new_or_has_waited_for_long() {
-    let compaction = Compaction {
-        min_lag_ms: 0,
-        max_lag_ms: 1_000,
-        min_dirty_ratio: 0.5,
-        tombstones_ms: 0,
-        segment_bytes: 0,
-        segment_ms: 0,
-    };
-    let cleanable = |dirty_bytes, since_ms| Cleanable { until: 1, bytes: 100, dirty_bytes, since_ms };
-    assert!(is_due(&cleanable(50, None), &compaction, 5_000));
-    assert!(!is_due(&cleanable(49, None), &compaction, 5_000));
-    assert!(!is_due(&cleanable(1, Some(4_001)), &compaction, 5_000));
-    assert!(is_due(&cleanable(1, Some(4_000)), &compaction, 5_000));
 }

@@ -1,18 +1,24 @@
 //! Previews, changes and undos on a node that runs alone, compared with what a consumer can read.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::UnknownGroup;
-use chronik_admin_types::v1::{Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome};
+use chronik_admin_types::v1::{
+    AlterTopicRequest, Hazard, Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome,
+    UndoResult,
+};
 use chronik_cluster::now_ms;
-use chronik_history::exact;
+use chronik_history::{ExactChange, destructive, exact};
 use chronik_log::{BatchBuilder, Limits, RecordSet, batches, validate_produce};
+use chronik_metadata::Command;
+use chronik_node::base::errors::ServiceError;
 use chronik_partition::{Isolation, NewBatch};
 use rand::prelude::*;
+use tokio::time::Instant;
+use uuid::Uuid;
 
-use super::*;
-use crate::test_node::{TEST_TIMEOUT, TestNode};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 
 const HOUR_MS: i64 = 3_600_000;
 /// Retention times that are hours away from the age of any record.

@@ -4,9 +4,9 @@ use chronik_admin_types::v1::{AbortTransactionRequest, TransactionState};
 use chronik_coordinator::partition_for;
 
 use super::*;
-use crate::coordinators::transactions::admin::choose;
-use crate::coordinators::transactions::unfinished::{Inquiry, InquiryResult, Unfinished};
 use chronik_log::Outcome;
+use chronik_node::coordinators::transactions::admin::choose;
+use chronik_node::coordinators::transactions::unfinished::{Inquiry, InquiryResult, Unfinished};
 use chronik_status::views;
 
 /// The serial of what is aborted, or the code of the error.

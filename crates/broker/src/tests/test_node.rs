@@ -18,7 +18,7 @@ use chronik_partition::{LivePartition, NewBatch};
 /// More than any step of a test takes.
 pub(super) const TEST_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The node and its data directory. Call [`Alone::stop`] at the end of a test.
+/// The node and its data directory. Call [`TestNode::stop`] at the end of a test.
 pub(super) struct TestNode {
     running: Running,
     config: NodeConfig,

@@ -1,20 +1,21 @@
 //! Retention in a node that runs alone.
 
-use std::time::Instant;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use chronik_admin_types::v1::UndeleteTopicRequest;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
-use super::*;
-use crate::test_node::{TEST_TIMEOUT, TestNode, one_record};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
+use chronik_cluster::now_ms;
 use chronik_coordinator::{Logged, StateLog};
 use chronik_kafka::backend::Failure;
-use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Codec, Compression, Rules, prepare};
+use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Codec, Compression, Retention, Rules, prepare};
 use chronik_metadata::{CONSUMER_OFFSETS, Command};
 use chronik_node::coordinators::state_topic::StateTopic;
-use chronik_partition::{Checked, NewBatch};
+use chronik_partition::{Checked, LivePartition, NewBatch};
 
 async fn alone(retention_check_interval: Duration) -> TestNode {
     TestNode::start(|config| config.upkeep.retention_check_interval = retention_check_interval).await

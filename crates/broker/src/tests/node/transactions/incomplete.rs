@@ -64,7 +64,7 @@ async fn a_transaction_is_whole_although_its_marker_is_deleted_and_its_producer_
         commit(&alone, &["a"]).await;
     }
     let request = chronik_admin_types::v1::TrimTopicRequest { before_offset: Some(4), ..Default::default() };
-    chronik_admin::TopicAdmin::trim_topic(alone.node(), "a".into(), request).await.unwrap();
+    alone.node().topic_changes.trim_topic("a".into(), request).await.unwrap();
     let alone = alone.roll_back(&disk).await;
     commit(&alone, &["a"]).await;
     assert!(warnings(&alone).concat().starts_with("transactions_unchecked"), "the check has yet to run");

@@ -1,13 +1,17 @@
 //! Restores on a single node, from archives that lack the records.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use chronik_admin_types::v1::PromoteRequest;
+use chronik_backup::restore::records::{LAST_RECORDS_WITHIN, LedPartition, RestoreError};
 use chronik_log::{BatchBuilder, ProducerEpoch};
-use chronik_metadata::link::{Link, LinkedTopic};
+use chronik_metadata::link::{Link, LinkChange, LinkedTopic};
+use chronik_metadata::{Command, Restoring};
+use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::*;
-use crate::test_node::TestNode;
-use crate::tests::{archived_in, until};
+use super::{archived_in, until};
+use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 
 /// The first five offsets of a partition that no archive has.
 fn source() -> Restoring {
@@ -32,7 +36,7 @@ async fn a_link_does_not_continue_transactions_that_are_open_at_a_narrow_gap() {
     let alone = TestNode::start(|_| {}).await;
     let (metadata, link) = (&alone.node().context.metadata, Uuid::from_u128(100));
     let paused = Link { id: link, name: "old".into(), is_paused: true, ..Link::default() };
-    metadata.propose(LinkChange::Create(paused).into(), TIMEOUT).await.unwrap();
+    metadata.propose(LinkChange::Create(paused).into(), TEST_TIMEOUT).await.unwrap();
     // Two transactions are open at a gap of one offset, and at one of two.
     for (end, is_stopped) in [(3, true), (4, false)] {
         let (name, id) = (format!("orders-{end}"), Uuid::from_u128(200 + end as u128));
@@ -44,7 +48,7 @@ async fn a_link_does_not_continue_transactions_that_are_open_at_a_narrow_gap() {
             linked: LinkedTopic { link, ..LinkedTopic::default() },
             unavailable: BTreeSet::new(),
         };
-        metadata.propose(add.into(), TIMEOUT).await.unwrap();
+        metadata.propose(add.into(), TEST_TIMEOUT).await.unwrap();
         until("it is led", async || alone.find(id).is_some_and(|it| it.ready_term().is_some())).await;
         let partition = alone.partition(id);
         let term = partition.ready_term().unwrap();
@@ -77,7 +81,7 @@ async fn the_task_names_a_partition_that_cannot_be_restored_and_the_cause() {
         origin: None,
         unavailable: BTreeSet::new(),
     };
-    context.metadata.propose(restore, TIMEOUT).await.unwrap();
+    context.metadata.propose(restore, TEST_TIMEOUT).await.unwrap();
     let expected = format!("cannot restore orders-0: {}", RestoreError::Gone(5));
     let is_reported =
         async || context.tasks.statuses().iter().any(|it| it.last_error.as_ref() == Some(&expected));
@@ -101,7 +105,7 @@ async fn a_promoted_partition_waits_for_a_lost_store_until_the_operator_does_wit
     };
     let follow = |cluster| Command::Follow { cluster };
     for command in [follow(Some(source().cluster)), restore, follow(None)] {
-        metadata.propose(command, TIMEOUT).await.unwrap();
+        metadata.propose(command, TEST_TIMEOUT).await.unwrap();
     }
     let waiting = || archive.led_from_archive(|_, _, _| true);
     until("it is led", async || !waiting().is_empty()).await;

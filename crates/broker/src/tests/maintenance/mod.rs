@@ -1,0 +1,5 @@
+//! Tests of the crate `maintenance` that need a running node.
+
+mod compaction;
+mod purge;
+mod retention;

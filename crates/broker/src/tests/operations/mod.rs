@@ -1,0 +1,5 @@
+//! Tests of the crate `operations` that need a running node.
+
+mod effect;
+mod fingerprints;
+mod undo;
