@@ -7,33 +7,17 @@ use std::fs;
 use super::sources;
 use super::vocabulary::rust_files;
 
-const SERVER: &str =
-    "admin archive broker cluster coordinator history kafka link metadata partition raft status";
+const SERVER: &str = "admin archive backup broker cluster coordinator history kafka link links maintenance metadata \
+                      node operations partition raft status";
 
 /// A module, and the reason for one occurrence in it.
 type Exception = (&'static str, &'static str);
 
 const EMPTY_RESULTS: &[Exception] = &[
     ("admin/idempotency", "the body is in memory, so reading it cannot fail"),
-    ("broker/base/log_marks", "the caller treats a partition without a response as unknown"),
-    ("broker/coordinators/groups/lags", "`None` is an unknown time"),
-    ("broker/coordinators/groups/share_ops/changes", "`None` is another type of group, not a failure"),
-    ("broker/coordinators/groups/share_ops/changes", "likewise, after a pause"),
-    ("broker/coordinators/groups/share_ops/leader", "the caller treats a missing response as unknown"),
-    ("broker/coordinators/share_copy/mod", "a timeout means that nothing has changed"),
-    ("broker/coordinators/share_copy/mod", "collects the errors of writes"),
-    ("broker/coordinators/share_copy/mod", "collects the errors of registrations"),
-    ("broker/data/history/reading", "the default has no end, which marks the history as unreadable"),
-    ("broker/link/seal", "a partition that is not sealed is tried again"),
-    ("broker/link/verify", "an unknown start of the source skips no record"),
-    ("broker/maintenance/scrub/mod", "without headers, the scrub counts as incomplete"),
     ("broker/startup/admin_key", "an unreadable key file is written again"),
     ("broker/startup/peer_states", "without DNS, the other addresses may still be right"),
     ("broker/startup/progress", "`None` means that the node does not wait for others"),
-    ("broker/status/metrics", "fails only at a stop or after a panic, and the node decides nothing by it"),
-    ("broker/status/mod", "rates are absent until the next collection"),
-    ("broker/status/mod", "nodes without a report are listed as missing"),
-    ("broker/status/storage", "fails only at a stop or after a panic, and the node decides nothing by it"),
     ("cluster/announcer", "without DNS, the other addresses may still be right"),
     ("cluster/announcer", "the announcement is repeated"),
     ("cluster/joining/mod", "without DNS, the other addresses may still be right"),
@@ -45,23 +29,45 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("ctl/commands/traffic", "an optional excerpt below another output, which older nodes lack"),
     ("ctl/commands/why/mod", "only guesses that a name without a kind is a group's"),
     ("kafka/request", "the client id only describes a request that is rejected"),
+    ("links/seal", "a partition that is not sealed is tried again"),
+    ("links/verify", "an unknown start of the source skips no record"),
+    ("maintenance/scrub/mod", "without headers, the scrub counts as incomplete"),
+    ("node/base/log_marks", "the caller treats a partition without a response as unknown"),
+    ("node/coordinators/groups/lags", "`None` is an unknown time"),
+    ("node/coordinators/groups/share_ops/changes", "`None` is another type of group, not a failure"),
+    ("node/coordinators/groups/share_ops/changes", "likewise, after a pause"),
+    ("node/coordinators/groups/share_ops/leader", "the caller treats a missing response as unknown"),
+    ("node/coordinators/share_copy/mod", "a timeout means that nothing has changed"),
+    ("node/coordinators/share_copy/mod", "collects the errors of writes"),
+    ("node/coordinators/share_copy/mod", "collects the errors of registrations"),
+    ("node/data/history/reading", "the default has no end, which marks the history as unreadable"),
+    (
+        "operations/status/metrics",
+        "fails only at a stop or after a panic, and the node decides nothing by it",
+    ),
+    ("operations/status/mod", "rates are absent until the next collection"),
+    ("operations/status/mod", "nodes without a report are listed as missing"),
+    (
+        "operations/status/storage",
+        "fails only at a stop or after a panic, and the node decides nothing by it",
+    ),
     ("raft/replica/phases", "the core misses the entries, and starts another instance"),
     ("raft/replica/steady/requests", "the core treats an empty backlog as a failed read"),
 ];
 
 const SLEEPS: &[Exception] = &[
     ("admin/records/access_log", "the period in which requests are merged"),
-    ("broker/base/tasks/mod", "the interval of periodic tasks"),
-    ("broker/base/tasks/mod", "the pause before a restart depends on how long the task ran"),
-    ("broker/maintenance/erasure/disk", "pauses that doubled would delay the end of an erasure"),
-    ("broker/maintenance/scrub/mod", "a second period within the scrub's task"),
-    ("broker/maintenance/verification", "limits the rate of reads"),
     ("broker/startup/readiness", "measures the sleep, to detect a paused process"),
     ("broker/startup/storage", "the simulator chooses the pauses of the WAL"),
     ("coordinator/transactions/shard", "the timer of transactions, which ends with the shard"),
     ("coordinator/transactions/shard", "likewise, for the expiry of transactional ids"),
     ("kafka/budget/usage", "a timer that reports a long wait"),
     ("link/source/mod", "the source sets the throttle time"),
+    ("maintenance/erasure/disk", "pauses that doubled would delay the end of an erasure"),
+    ("maintenance/scrub/mod", "a second period within the scrub's task"),
+    ("maintenance/verification", "limits the rate of reads"),
+    ("node/base/tasks/mod", "the interval of periodic tasks"),
+    ("node/base/tasks/mod", "the pause before a restart depends on how long the task ran"),
     ("partition/cleaning", "limits the rate of reads"),
     ("partition/cleaning", "limits the rate of rewrites"),
     ("partition/prefix", "limits the rate of proposals"),

@@ -1,5 +1,5 @@
-//! The modules of the broker and of Raft import only lower layers, Raft's core is pure, and the broker's
-//! services know nothing of HTTP.
+//! The modules of a node's crates and of Raft import only lower layers, Raft's core is pure, and the services know nothing
+//! of HTTP.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
@@ -90,9 +90,10 @@ fn the_modules_of_raft_import_only_lower_layers() {
 }
 
 #[test]
-fn the_modules_of_the_broker_import_only_lower_layers() {
-    let layers = "base data coordinators changes archive link placement maintenance status node api startup";
-    assert_layers("broker", &layers.split(' ').collect::<Vec<_>>());
+fn the_modules_of_a_node_import_only_lower_layers() {
+    assert_layers("node", &["base", "data", "coordinators"]);
+    assert_layers("operations", &["changes", "reattach", "placement", "status", "services"]);
+    assert_layers("broker", &["node", "api", "startup"]);
 }
 
 #[test]
@@ -106,15 +107,17 @@ fn the_core_of_raft_has_no_clock_task_lock_or_storage() {
 }
 
 #[test]
-fn the_modules_of_a_layer_of_the_broker_have_no_import_cycle() {
+fn the_modules_of_a_layer_have_no_import_cycle() {
     let imports_no_other = |modules: &BTreeMap<String, BTreeSet<String>>| {
         let is_leaf = |name: &&String| {
             modules[*name].iter().all(|other| other == *name || !modules.contains_key(other))
         };
         modules.keys().find(is_leaf).cloned()
     };
-    for layer in ["base", "data", "coordinators", "changes"] {
-        let mut modules = modules(&sources("broker").join(layer), &format!("crate::{layer}::"));
+    for (of, layer) in
+        [("node", "base"), ("node", "data"), ("node", "coordinators"), ("operations", "changes")]
+    {
+        let mut modules = modules(&sources(of).join(layer), &format!("crate::{layer}::"));
         assert!(modules.values().any(|imports| !imports.is_empty()), "imports were not found: {modules:?}");
         while let Some(name) = imports_no_other(&modules) {
             modules.remove(&name);
@@ -124,12 +127,11 @@ fn the_modules_of_a_layer_of_the_broker_have_no_import_cycle() {
 }
 
 #[test]
-fn only_the_api_layer_names_the_http_problem_type() {
-    let names_problem = |path: &Path| {
-        code(path).split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "Problem")
+fn of_the_crates_of_a_node_only_the_admin_api_names_the_http_problem_type() {
+    let names_problem = |name: &&str| {
+        code(&sources(name)).split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == "Problem")
     };
-    let src = sources("broker");
-    let modules = fs::read_dir(&src).unwrap().map(|entry| entry.unwrap().path());
-    let found: Vec<_> = modules.filter(|path| names_problem(path)).collect();
-    assert_eq!(found, [src.join("api")], "a service returns `ServiceError`, which `api` maps to `Problem`");
+    let server = ["node", "backup", "links", "maintenance", "operations", "admin", "broker"];
+    let found: Vec<_> = server.into_iter().filter(names_problem).collect();
+    assert_eq!(found, ["admin"], "a service returns `ServiceError`, which `admin` maps to `Problem`");
 }
