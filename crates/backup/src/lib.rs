@@ -36,7 +36,7 @@ mod timelines;
 mod transactions;
 pub mod upload;
 mod verify;
-pub mod writes;
+mod writes;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::PathBuf;
