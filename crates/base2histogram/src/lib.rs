@@ -6,7 +6,7 @@
 //! an idle node had in memory (heaptrack). This crate has the part of its interface that openraft is compiled
 //! against. It can be removed when openraft stops counting what it does not show.
 //!
-//! Must never be used to measure anything: Chronik's own histograms are in `chronik_common`.
+//! Must never be used to measure anything: Chronik's own histograms are in `chronik_util`.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Running, start};
-use chronik_common::config::{Environment, Flags, load};
+use chronik_config::{Environment, Flags, load};
 use chronik_log::BatchBuilder;
 use chronik_util::retry::Backoff;
 use chronik_wal::disk::MemoryDisk;

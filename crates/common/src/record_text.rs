@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-use crate::screen::{visible, visible_lines};
+use chronik_util::screen::{visible, visible_lines};
 
 /// Renders bytes in one line. Control and invisible characters become JSON escapes, and bytes that are not UTF-8
 /// become `\xNN`. Backslashes stay, so that JSON is readable; the result cannot always be converted back.

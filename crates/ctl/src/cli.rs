@@ -4,12 +4,12 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use chronik_common::CommandLine;
 use chronik_common::admin::command::{
     CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, Output, Report, Session, Suggestions,
     Terminal, deliver,
 };
-use chronik_common::config::Environment;
+use chronik_config::Environment;
+use chronik_util::CommandLine;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::CompleteEnv;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use chronik_common::config::Environment;
+use chronik_config::Environment;
 use chronik_ctl::{complete_if_requested, run};
 
 /// The commit that this program was built from.

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
-use chronik_common::CommandLine;
 use chronik_common::admin::command::Suggestions;
 use chronik_status::advice::{CLIENT_SETTINGS, NODE_SETTINGS, TOPIC_SETTINGS, examples};
+use chronik_util::CommandLine;
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")

@@ -2,13 +2,13 @@
 
 use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
-    ClientActivity, DESCRIBE_GROUP, DrainAnswer, DrainRequest, LIST_CLIENTS, MoveReplicasRequest,
-    TransferLeaderRequest, USER_USAGE,
+    CAN_STOP_NODE, CANCEL_OPERATION, ClientActivity, DESCRIBE_GROUP, DESCRIBE_OPERATION, DESCRIBE_TOPIC,
+    DRAIN_NODE, DrainAnswer, DrainRequest, LIST_ACLS, LIST_CLIENTS, LIST_QUOTAS, LIST_USERS, MOVE_REPLICAS,
+    MoveReplicasRequest, REMOVE_NODE, TRANSFER_LEADER, TransferLeaderRequest, UNDRAIN_NODE, USER_USAGE,
 };
-use chronik_common::CommandLine;
-use chronik_common::admin::{
-    AdminClient, AdminError, CancelRequest, OperationView, RemoveNodeRequest, ids, render_plan,
-};
+use chronik_admin_types::{CancelRequest, OperationView, RemoveNodeRequest};
+use chronik_common::admin::{AdminClient, AdminError, ids, render_plan};
+use chronik_util::CommandLine;
 use futures::future::{BoxFuture, FutureExt};
 use serde::{Deserialize, Serialize};
 
@@ -101,7 +101,10 @@ impl Acts for AdminClient {
         async move {
             if let Act::CancelOperation(id) = act {
                 // A cancellation has no dry run: what it would stop is the plan.
-                let operation = self.operation(id).await.map_err(|error| error.to_string())?;
+                let operation = self
+                    .fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[])
+                    .await
+                    .map_err(|error| error.to_string())?;
                 return Ok(stopped(&operation));
             }
             carry_out(self, &act, true).await
@@ -125,12 +128,16 @@ impl Acts for AdminClient {
                     .await
                     .ok()
                     .map(|group| QueryResult::Group(Box::new(group))),
-                Question::CanStop(node) => self.can_stop(node).await.ok().map(QueryResult::CanStop),
+                Question::CanStop(node) => {
+                    self.fetch(&CAN_STOP_NODE, [&node.to_string()], &[]).await.ok().map(QueryResult::CanStop)
+                }
                 Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),
                 Question::Users => Some(QueryResult::Users(Box::new(list_users(self).await))),
                 Question::Topic(topic) => {
-                    let (detail, clients) =
-                        tokio::join!(self.topic(&topic), list_clients(self, Some(&topic)));
+                    let (detail, clients) = tokio::join!(
+                        self.fetch(&DESCRIBE_TOPIC, [&topic], &[]),
+                        list_clients(self, Some(&topic))
+                    );
                     let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
                     Some(QueryResult::Topic(Box::new(TopicReport { topic, settings, clients })))
                 }
@@ -165,8 +172,12 @@ async fn list_users(client: &AdminClient) -> UserReport {
         }
         error => Unlisted::Failed(error.to_string()),
     };
-    let (users, acls, quotas, usage) =
-        tokio::join!(client.users(), client.acls(&[]), client.quotas(), client.fetch(&USER_USAGE, [], &[]));
+    let (users, acls, quotas, usage) = tokio::join!(
+        client.fetch(&LIST_USERS, [], &[]),
+        client.fetch(&LIST_ACLS, [], &[]),
+        client.fetch(&LIST_QUOTAS, [], &[]),
+        client.fetch(&USER_USAGE, [], &[])
+    );
     UserReport {
         users: users.map_err(unlisted),
         acls: acls.map_err(unlisted),
@@ -182,28 +193,30 @@ async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec
     let lines = match act {
         Act::TransferLeader { topic, partition, to } => {
             let request = TransferLeaderRequest { to: Some(*to), dry_run, reason };
-            client.transfer_leader(topic, *partition, &request).await.map(|response| {
+            client.send(&TRANSFER_LEADER, [topic, &partition.to_string()], &request).await.map(|response| {
                 let from = response.change.from.map_or("none".into(), |from| format!("node {from}"));
                 vec![format!("leader: {from} -> node {}", response.change.to), response.message]
             })
         }
-        Act::Drain(node) => {
-            client.drain(*node, &DrainRequest { dry_run, reason }).await.map(|response| drained(&response))
-        }
-        Act::Undrain(node) => {
-            client.undrain(*node, &DrainRequest { dry_run, reason }).await.map(|response| drained(&response))
-        }
+        Act::Drain(node) => client
+            .send(&DRAIN_NODE, [&node.to_string()], &DrainRequest { dry_run, reason })
+            .await
+            .map(|response| drained(&response)),
+        Act::Undrain(node) => client
+            .send(&UNDRAIN_NODE, [&node.to_string()], &DrainRequest { dry_run, reason })
+            .await
+            .map(|response| drained(&response)),
         Act::RemoveNode(node) => {
             let request = RemoveNodeRequest { node_id: *node, force: false, dry_run, reason };
-            client.remove_node(&request).await.map(|view| planned_or_started(&view, dry_run))
+            client.send(&REMOVE_NODE, [], &request).await.map(|view| planned_or_started(&view, dry_run))
         }
         Act::MoveReplicas { topic, partition, replicas } => {
             let request = MoveReplicasRequest { replicas: replicas.clone(), dry_run, reason };
-            let response = client.move_replicas(topic, *partition, &request).await;
+            let response = client.send(&MOVE_REPLICAS, [topic, &partition.to_string()], &request).await;
             response.map(|view| planned_or_started(&view, dry_run))
         }
         Act::CancelOperation(id) => client
-            .cancel_operation(*id, &CancelRequest { dry_run: false, reason })
+            .send(&CANCEL_OPERATION, [&id.to_string()], &CancelRequest { dry_run: false, reason })
             .await
             .map(|view| vec![started(&view)]),
     };

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use chronik_admin_types::v1::Verdict;
-use chronik_common::screen::paragraph;
+use chronik_util::screen::paragraph;
 
 use crate::draw::text::width;
 use crate::panels::head;

@@ -341,7 +341,7 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
         "worst first"
     };
     let at = if state.listed.is_empty() { 0 } else { state.selected() + 1 };
-    let count = chronik_common::admin::units::grouped(state.listed.len() as u64);
+    let count = chronik_util::units::grouped(state.listed.len() as u64);
     let chosen = foot::chosen(choice);
     let list = state.client_list().filter(|_| state.view == View::Clients);
     let period = list.map(|list| format!("{} · ", clients::period(list))).unwrap_or_default();

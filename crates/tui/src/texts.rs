@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{ObjectUsage, UsageList};
 use chronik_common::admin::ids;
-use chronik_common::admin::units::{bytes, duration, seconds_between};
+use chronik_util::units::{bytes, duration, seconds_between};
 
 /// Renders the limit of a quota with its unit: `10.0 MiB/s`, `200 %`, `0.5/s`.
 pub fn quota_limit(name: &str, limit: f64) -> String {

@@ -249,11 +249,6 @@ impl<Q, R, const N: usize> Endpoint<Q, R, N> {
     pub const fn action(&self) -> AuditAction {
         self.declaration.action.expect("a read has no audit action")
     }
-
-    /// Returns the same operation with other Rust types for its JSON, such as those of an earlier release.
-    pub const fn with_types<Request, Response>(&self) -> Endpoint<Request, Response, N> {
-        Endpoint { declaration: self.declaration, types: PhantomData }
-    }
 }
 
 impl<Q, R, const N: usize> Deref for Endpoint<Q, R, N> {

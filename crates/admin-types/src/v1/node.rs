@@ -62,6 +62,13 @@ pub struct NodeList {
     pub nodes: Vec<NodeInfo>,
 }
 
+impl NodeList {
+    /// The nodes as dashboards get them, without forecasts.
+    pub fn into_views(self) -> impl Iterator<Item = NodeView> {
+        self.nodes.into_iter().map(|info| info.node)
+    }
+}
+
 /// A node in the list of nodes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NodeInfo {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use axum::routing::get;
 use axum::{Json, Router};
 use chronik_admin_types::Health;
+use chronik_admin_types::v1::NODE_HEALTH;
 use chronik_common::admin::{AdminClient, AdminError, AdminUrl, ClientTls};
 use chronik_config::TlsFiles;
 use chronik_tls::Tls;
@@ -49,7 +50,7 @@ impl Served {
     /// The response that a client with these files receives.
     async fn request(&self, scheme: &str, tls: &ClientTls) -> Result<Health, AdminError> {
         let url: AdminUrl = format!("{scheme}://{}", self.address).parse().unwrap();
-        AdminClient::with_tls(vec![url], None, tls).unwrap().health().await
+        AdminClient::with_tls(vec![url], None, tls).unwrap().fetch_current(&NODE_HEALTH, [], &[]).await
     }
 }
 

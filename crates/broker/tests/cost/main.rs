@@ -111,7 +111,7 @@ async fn fixture(subject: &Subject, api: ApiKey) -> Fixture {
     match api {
         ApiKey::Produce => {
             let mut batch = BatchBuilder::new();
-            batch.push(chronik_common::now_ms(), None, Some(b"value"));
+            batch.push(chronik_util::now_ms(), None, Some(b"value"));
             values.push(("records", batch.finish().unwrap().to_vec()));
         }
         ApiKey::OffsetCommit => values.push(("generation_id_or_member_epoch", vec![0xFF; 4])),

@@ -6,8 +6,8 @@ use std::time::Duration;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Running, start};
-use chronik_common::HostPort;
-use chronik_common::config::{Environment, Flags, load};
+use chronik_config::{Environment, Flags, load};
+use chronik_util::HostPort;
 use chronik_wal::disk::MemoryDisk;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::offset_commit_request::{
@@ -73,7 +73,7 @@ fn acl(principal: &str, permission: &str, kind: &str, name: &str) -> Value {
 
 impl Subject {
     pub async fn start(seed: u64) -> Self {
-        chronik_common::clock::simulate(1_800_000_000_000);
+        chronik_util::clock::simulate(1_800_000_000_000);
         let flags = Flags { data_dir: Some("/data".into()), ..Flags::default() };
         let mut config = load(&flags, &Environment::default().or("CHRONIK_ADMIN_API_KEY", KEY)).unwrap();
         let host = loopback_address();

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, LIST_AUDIT};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::grouped;
+use chronik_util::units::grouped;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};

@@ -2,10 +2,10 @@
 
 use std::net::IpAddr;
 
-use chronik_admin_types::v1::{ClientActivity, ConnectionInfo, ConnectionList};
-use chronik_common::CommandLine;
+use chronik_admin_types::v1::{ClientActivity, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_util::CommandLine;
+use chronik_util::units::{bytes, duration, grouped};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -120,7 +120,7 @@ impl ClientCommand {
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let client = call.client(&args.common)?;
-        let list = client.list_connections(&query).await?;
+        let list = client.fetch_current(&LIST_CONNECTIONS, [], &query).await?;
         let exit_code = truncation::check_names(call, &args.common, list.connections.len(), list.total);
         let traffic = if has_traffic {
             Excerpt::fetch(&client, &args.common, traffic_query).await

@@ -3,16 +3,17 @@
 //! A script has to confirm a lower replication factor, and the other changes only if the context asks for it. Except
 //! for `remove-node`, `--context` on the command line is then confirmation enough.
 
+use chronik_admin_types::CancelRequest;
+use chronik_admin_types::v1::{ADD_NODE, CANCEL_OPERATION};
 use chronik_common::admin::command::{
     self as shared, AddNodeArgs, CancelArgs, CommandError, ListArgs, RebalanceArgs, RemoveNodeArgs, Report,
     ShowArgs, StatusArgs, WatchArgs,
 };
-use chronik_common::admin::{CancelRequest, Proposal};
 use clap::{Args, Subcommand};
 
 use crate::support::call::Call;
 use crate::support::confirm::Risk;
-use crate::support::preview::validate;
+use crate::support::preview::validated;
 
 /// A command about a cluster.
 #[derive(Debug, Clone, Subcommand)]
@@ -68,8 +69,8 @@ impl ClusterCommand {
             Self::AddNode(WithDryRun { dry_run, args, .. }) => {
                 let what = format!("invite node {}", args.node_id);
                 if dry_run {
-                    let (client, request) = (call.client(&args.common)?, args.request());
-                    return validate(&client, &args.common, &what, Proposal::AddNode(&request)).await;
+                    call.client(&args.common)?.dry_run(&ADD_NODE, [], &args.request()).await?;
+                    return validated(&args.common, &what, None);
                 }
                 pass(&what, true, false)?;
                 shared::ClusterCommand::AddNode(args)
@@ -93,16 +94,11 @@ impl ClusterCommand {
             Self::Operation(OperationCommand::Cancel(WithDryRun { dry_run, args, .. })) => {
                 let what = format!("cancel operation {}", args.id);
                 if dry_run {
-                    let (client, request) =
-                        (call.client(&args.common)?, CancelRequest { dry_run: false, reason: args.reason });
-                    let proposal = Proposal::CancelOperation(args.id, &request);
-                    return validate(
-                        &client,
-                        &args.common,
-                        &format!("{what}, unless it has ended"),
-                        proposal,
-                    )
-                    .await;
+                    let request = CancelRequest { dry_run, reason: args.reason };
+                    call.client(&args.common)?
+                        .dry_run(&CANCEL_OPERATION, [&args.id.to_string()], &request)
+                        .await?;
+                    return validated(&args.common, &format!("{what}, unless it has ended"), None);
                 }
                 pass(&what, true, false)?;
                 operation(shared::OperationCommand::Cancel(args))

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{ConfigEntry, ConfigView};
+use chronik_admin_types::v1::{ConfigEntry, ConfigView, NODE_CONFIG};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use clap::{Args, Subcommand};
 use serde::Serialize;
@@ -156,7 +156,7 @@ impl ViewArgs {
             );
         };
         let client = call.client(&self.common)?;
-        let config: ConfigView = client.node_config(id).await?;
+        let config: ConfigView = client.fetch(&NODE_CONFIG, [&id.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let table = |width| self.table(&config.entries, width);
         render_response(&self.common, "NodeConfig", &config, table, || names(&config.entries))

@@ -6,8 +6,9 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use chronik_admin_types::v1::{LIST_NODES, NODE_DEBUG_BUNDLE};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::line;
+use chronik_util::screen::line;
 use clap::{Args, Subcommand};
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -67,7 +68,7 @@ impl DebugCommand {
 impl BundleArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let nodes = client.node_views().await?;
+        let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
         call.warn_if_stale(&client);
         let mut entries = vec![entry("nodes.json", &BTreeMap::from([("nodes", &nodes)]))?];
         if let Ok(health) = client.health_report().await {
@@ -75,7 +76,7 @@ impl BundleArgs {
         }
         let (mut packed, mut missing) = (Vec::new(), Vec::new());
         for node in &nodes {
-            match client.debug_bundle(node.node_id).await {
+            match client.fetch_json(&NODE_DEBUG_BUNDLE, [&node.node_id.to_string()]).await {
                 Ok(bundle) => {
                     entries.push(entry(&format!("node-{}.json", node.node_id), &bundle)?);
                     packed.push(node.node_id);
@@ -84,7 +85,7 @@ impl BundleArgs {
             }
         }
         entries.push(entry("missing.json", &missing)?);
-        let stamp = time::moment(chronik_common::now_ms()).replace([' ', ':'], "-");
+        let stamp = time::moment(chronik_util::now_ms()).replace([' ', ':'], "-");
         let file = self.file.unwrap_or_else(|| format!("chronik-debug-{stamp}.tar.gz").into());
         pack(&file, &entries)
             .map_err(|error| CommandError::Usage(format!("{} cannot be written: {error}", file.display())))?;

@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    Finding, HealthReport, LIST_NODES, NodeInfo, NodeView, RackTraffic, Severity, TOLERANCE_FINDINGS,
+    Finding, HealthReport, LIST_NODES, NodeInfo, NodeView, RACK_TRAFFIC, RackTraffic, Severity,
+    TOLERANCE_FINDINGS,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::bytes;
-use chronik_common::now_ms;
-use chronik_common::screen::hanging;
+use chronik_util::now_ms;
+use chronik_util::screen::hanging;
+use chronik_util::units::bytes;
 use clap::Args;
 use futures::future::join_all;
 use serde::Serialize;
@@ -141,7 +142,7 @@ impl DoctorArgs {
                     }
                 }
                 if nodes.iter().any(|node| node.rack != nodes[0].rack) {
-                    match client.traffic(&[("limit", SAVINGS.to_string())]).await {
+                    match client.fetch_current(&RACK_TRAFFIC, [], &[("limit", SAVINGS.to_string())]).await {
                         Ok(report) => checks.extend(traffic(&report)),
                         Err(error) => {
                             let remedy = "retry, or try another node";

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use chronik_admin_types::v1::{Event, EventPage, LIST_EVENTS};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};

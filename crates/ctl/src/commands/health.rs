@@ -2,11 +2,11 @@
 
 use chronik_admin_types::v1::{Finding, HealthReport, Severity, TOLERANCE_FINDINGS, Verdict};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
-use chronik_common::admin::units::{duration, grouped, seconds_between};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
-use chronik_common::now_ms;
-use chronik_common::screen::{hanging, line};
 use chronik_util::input::seconds;
+use chronik_util::now_ms;
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{duration, grouped, seconds_between};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};

@@ -5,20 +5,21 @@ use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::UnknownKey;
 use chronik_admin_types::v1::{
-    CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_KEYS, NewKeyRequest, RevokeKeyRequest, Right, Role,
+    CREATE_KEY, CreatedKey, KEY_USAGE, KeyInfo, LIST_ACLS, LIST_KEYS, LIST_USERS, NewKeyRequest, REVOKE_KEY,
+    RevokeKeyRequest, Right, Role,
 };
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::admin::{AdminClient, Proposal};
-use chronik_common::now_ms;
-use chronik_common::screen::{visible, width};
+use chronik_util::now_ms;
+use chronik_util::screen::{visible, width};
+use chronik_util::units::{duration, seconds_between};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::validate;
+use crate::support::preview::validated;
 use crate::support::table::{facts, known, render, text, word};
 use crate::support::usage::{ANY_USE, LastUses, largest_unit};
 use crate::support::{rule_warnings, time};
@@ -258,7 +259,8 @@ impl CreateArgs {
         };
         let warning = unknown_principal(&client, request.principal.as_deref()).await;
         let report = if self.change.dry_run {
-            validate(&client, &self.common, &effect, Proposal::NewKey(&request)).await?
+            client.dry_run(&CREATE_KEY, [], &request).await?;
+            validated(&self.common, &effect, None)?
         } else {
             let key = client.send(&CREATE_KEY, [], &request).await?;
             render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])?
@@ -272,8 +274,8 @@ impl CreateArgs {
 async fn unknown_principal(client: &AdminClient, principal: Option<&str>) -> Option<String> {
     let principal = principal?;
     let name = principal.strip_prefix("User:")?;
-    let is_named = client.acls(&[("principal", principal.to_owned())]).await.ok()?.count > 0
-        || client.users().await.ok()?.users.iter().any(|user| user.name == name);
+    let is_named = client.fetch(&LIST_ACLS, [], &[("principal", principal.to_owned())]).await.ok()?.count > 0
+        || client.fetch(&LIST_USERS, [], &[]).await.ok()?.users.iter().any(|user| user.name == name);
     (!is_named).then(|| format!("no user or ACL names {principal}; check its spelling, or create its ACLs"))
 }
 
@@ -297,9 +299,10 @@ impl RevokeArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let request = RevokeKeyRequest { dry_run: false, reason: self.change.intent.reason };
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::RevokeKey(&self.id, &request)).await;
+            client.dry_run(&REVOKE_KEY, [&self.id], &request).await?;
+            return validated(&self.common, &effect, None);
         }
-        client.revoke_key(&self.id, &request).await?;
+        client.send(&REVOKE_KEY, [&self.id], &request).await?;
         let revoked = Revoked { id: self.id };
         let text = format!("Key {} is revoked.\n", revoked.id);
         render_response(&self.common, "KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])

@@ -3,13 +3,14 @@
 use std::cmp::Reverse;
 
 use chronik_admin_types::v1::{
-    Difference, MoveReplicasRequest, PartitionView, Recovered, TransferLeaderAnswer, TransferLeaderRequest,
+    DESCRIBE_PARTITION, Difference, LIST_PARTITIONS, MOVE_REPLICAS, MoveReplicasRequest, PartitionView,
+    Recovered, TRANSFER_LEADER, TransferLeaderAnswer, TransferLeaderRequest,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     CommandError, CommonArgs, FollowArgs, Report, conclude, node_id, start_moves,
 };
-use chronik_common::admin::units::{bytes, duration, grouped};
+use chronik_util::units::{bytes, duration, grouped};
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::commands::raft;
@@ -235,7 +236,7 @@ impl ListArgs {
 
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut found = client.partitions(&self.query()).await?;
+        let mut found = client.fetch(&LIST_PARTITIONS, [], &self.query()).await?;
         if self.begins_with_worst() {
             worst_first(&mut found.partitions);
         }
@@ -278,7 +279,7 @@ impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let (topic, number) = &self.which.partition;
-        let view = client.partition(topic, *number).await?;
+        let view = client.fetch(&DESCRIBE_PARTITION, [topic, &number.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let down = raft::down_nodes(&client, &self.common).await?;
         let names = || vec![format!("{topic}-{number}")];
@@ -293,7 +294,7 @@ impl TransferArgs {
         call.pass(&self.change, &format!("transfer the leadership of {topic}-{number}"), Risk::Harmless)?;
         let dry_run = self.change.dry_run;
         let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
-        let moved = client.transfer_leader(&topic, number, &request).await?;
+        let moved = client.send(&TRANSFER_LEADER, [&topic, &number.to_string()], &request).await?;
         let names = || vec![format!("{topic}-{number}")];
         render_response(&self.common, "LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
     }
@@ -309,7 +310,13 @@ impl MoveArgs {
         call.pass_with(&effect, Risk::Harmless, self.yes, dry_run)?;
         let send = async |client: &AdminClient, dry_run| {
             let (replicas, reason) = (self.replicas.clone(), self.follow.reason.clone());
-            client.move_replicas(&topic, number, &MoveReplicasRequest { replicas, dry_run, reason }).await
+            client
+                .send(
+                    &MOVE_REPLICAS,
+                    [&topic, &number.to_string()],
+                    &MoveReplicasRequest { replicas, dry_run, reason },
+                )
+                .await
         };
         let view = if dry_run {
             send(&client, true).await?

@@ -3,18 +3,18 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{PROMOTE, PromoteRequest, Promoted};
 use chronik_admin_types::ErrorCode::{ArchiveIncomplete, PrimaryActive};
-use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::admin::{AdminClient, AdminError, Proposal};
-use chronik_common::screen::{hanging, visible};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_util::screen::{hanging, visible};
+use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::preview::validate;
+use crate::support::preview::validated;
 
 /// How long the command may take before it explains why.
 const NOTE_DELAY: Duration = Duration::from_secs(5);
@@ -58,14 +58,15 @@ impl PromoteArgs {
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {
-            let report = validate(&client, &self.common, effect, Proposal::Promote(&request)).await?;
+            client.dry_run(&PROMOTE, [], &request).await?;
+            let report = validated(&self.common, effect, None)?;
             let losses = overridden(&client, &request).await?;
             for loss in &losses {
                 call.session.console.note(&visible(&format!("Warning: {loss}.")));
             }
             return Ok(Report { exit_code: if losses.is_empty() { 0 } else { INCOMPLETE }, ..report });
         }
-        let mut promotion = pin!(client.promote(&request));
+        let mut promotion = pin!(client.send_until_complete(&PROMOTE, &request));
         let promoted = if let Ok(result) = tokio::time::timeout(NOTE_DELAY, &mut promotion).await {
             result?
         } else {
@@ -87,8 +88,8 @@ async fn overridden(client: &AdminClient, request: &PromoteRequest) -> Result<Ve
     let unaccepted = PromoteRequest { accept_loss: false, ..request.clone() };
     let mut losses = Vec::new();
     for stricter in [unforced, unaccepted].iter().filter(|it| *it != request) {
-        match client.dry_run(Proposal::Promote(stricter)).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == PrimaryActive => losses.push(format!(
+        match client.dry_run(&PROMOTE, [], stricter).await {
+            Err(AdminError::Refused { problem, .. }) if problem.code == "primary_active" => losses.push(format!(
                 "{}, so it may be running. It would be fenced, and its newest records would not be taken over",
                 problem.detail
             )),

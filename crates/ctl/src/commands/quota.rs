@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{
-    AlterQuotaRequest, DeleteQuotaRequest, QuotaEntity, QuotaView, Quotas, quota_entity_text,
+    ALTER_QUOTA, AlterQuotaRequest, DELETE_QUOTA, DeleteQuotaRequest, LIST_QUOTAS, QuotaEntity, QuotaView,
+    Quotas, quota_entity_text,
 };
-use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use clap::{Args, Subcommand, ValueEnum};
 
@@ -13,7 +13,7 @@ use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::validate;
+use crate::support::preview::validated;
 use crate::support::table::{Column, number, render, text, word};
 use crate::support::{rule_warnings, undo};
 
@@ -154,7 +154,7 @@ impl QuotaCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut quotas = client.quotas().await?;
+        let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?;
         let matches = |name: &Option<String>| self.matching.matches(name.as_deref().unwrap_or_default());
         quotas.quotas.retain(|quota| quota.entity.values().any(matches));
         if let Some(key) = self.sort.map(word) {
@@ -186,9 +186,10 @@ impl SetArgs {
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
         let request = AlterQuotaRequest { entity, limits, dry_run: false, reason: self.change.intent.reason };
         let report = if self.change.dry_run {
-            validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await?
+            client.dry_run(&ALTER_QUOTA, [], &request).await?;
+            validated(&self.common, &effect, None)?
         } else {
-            let quota = client.alter_quota(&request).await?;
+            let quota = client.send(&ALTER_QUOTA, [], &request).await?;
             undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common)
         };
         rule_warnings::print(call, rule_warnings::of_quota(&request.entity));
@@ -207,9 +208,10 @@ impl DeleteArgs {
         if self.limits.is_empty() {
             let request = DeleteQuotaRequest { entity, dry_run: false, reason };
             if self.change.dry_run {
-                return validate(&client, &self.common, &effect, Proposal::DeleteQuota(&request)).await;
+                client.dry_run(&DELETE_QUOTA, [], &request).await?;
+                return validated(&self.common, &effect, None);
             }
-            let quota = client.delete_quota(&request).await?;
+            let quota = client.send(&DELETE_QUOTA, [], &request).await?;
             return Ok(undo::with_hint(
                 quota_report(&self.common, &quota, "no longer ")?,
                 call,
@@ -220,9 +222,10 @@ impl DeleteArgs {
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
         let request = AlterQuotaRequest { entity, limits, dry_run: false, reason };
         if self.change.dry_run {
-            return validate(&client, &self.common, &effect, Proposal::AlterQuota(&request)).await;
+            client.dry_run(&ALTER_QUOTA, [], &request).await?;
+            return validated(&self.common, &effect, None);
         }
-        let quota = client.alter_quota(&request).await?;
+        let quota = client.send(&ALTER_QUOTA, [], &request).await?;
         Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
     }
 }

@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 
-use chronik_admin_types::v1::{Follower, RaftGroups, RaftView};
+use chronik_admin_types::v1::{
+    DESCRIBE_RAFT_GROUP, Follower, LIST_NODES, LIST_RAFT_GROUPS, RaftGroups, RaftView,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, duration, entries};
+use chronik_util::units::{bytes, duration, entries};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -86,7 +88,7 @@ impl ListArgs {
         query.extend(self.topic.map(|topic| ("topic", topic)));
         query.extend(self.matching.patterns.iter().map(|pattern| ("match", pattern.clone())));
         query.extend(self.sort.map(|sort| ("sort", word(sort))));
-        let mut groups = client.raft_groups(&query).await?;
+        let mut groups = client.fetch(&LIST_RAFT_GROUPS, [], &query).await?;
         if self.sort.is_none() && self.common.output.is_for_people() {
             groups.groups.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
         }
@@ -112,7 +114,7 @@ impl ListArgs {
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let group = client.raft_group(&self.name).await?;
+        let group = client.fetch(&DESCRIBE_RAFT_GROUP, [&self.name], &[]).await?;
         let down = down_nodes(&client, &self.common).await?;
         call.warn_if_stale(&client);
         render_response(
@@ -143,7 +145,8 @@ pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Res
     if !common.output.is_for_people() {
         return Ok(Vec::new());
     }
-    Ok(client.node_views().await?.iter().filter(|node| !node.alive).map(|node| node.node_id).collect())
+    let nodes = client.fetch(&LIST_NODES, [], &[]).await?.into_views();
+    Ok(nodes.filter(|node| !node.alive).map(|node| node.node_id).collect())
 }
 
 /// The lag of the slowest follower.

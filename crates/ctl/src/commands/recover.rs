@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{
     PartitionRecovery, RECOVER_PARTITIONS, RecoveryReport, RecoveryRequest, ReplicaLog,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::screen::{hanging, line, paragraph};
+use chronik_util::screen::{hanging, line, paragraph};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -62,7 +62,7 @@ impl RecoverArgs {
         let goes_on = self.accept_loss && !self.change.dry_run;
         if goes_on {
             if call.decides(&self.change) && !found.partitions.is_empty() {
-                let width = chronik_common::screen::width();
+                let width = chronik_util::screen::width();
                 call.session.console.note(&with_warnings(
                     table(&found.partitions, width),
                     &found.warnings,

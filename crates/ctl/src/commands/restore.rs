@@ -1,11 +1,13 @@
 //! `restore`: restores topics from an object store.
 
-use chronik_admin_types::v1::{BackupStatus, RestoreRequest, RestoreResult, StoppedRestore};
+use chronik_admin_types::v1::{
+    BACKUP_STATUS, BackupStatus, LIST_TOPICS, RESTORE, RestoreRequest, RestoreResult, StoppedRestore,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Console, Report};
-use chronik_common::admin::units::grouped;
-use chronik_common::screen::{hanging, line};
 use chronik_util::input::seconds;
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::grouped;
 use clap::Args;
 
 use crate::support::INCOMPLETE;
@@ -90,7 +92,7 @@ impl RestoreArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason.clone(),
         };
-        let mut restored = client.restore_topics(&request).await?;
+        let mut restored = client.send_until_complete(&RESTORE, &request).await?;
         let mut interruption = None;
         if !request.dry_run && !request.follow {
             interruption = wait(&client, call.session.console, self.timeout, &mut restored).await?;
@@ -137,11 +139,11 @@ async fn wait(
         return Ok(None);
     }
     let poll = async || {
-        let status = retried(|| client.backup_status()).await?;
+        let status = retried(|| client.fetch(&BACKUP_STATUS, [], &[])).await?;
         Ok(progress(&status, &names, restored))
     };
     let interruption = follow(console, timeout, poll).await?;
-    let existing = retried(|| client.topics(false)).await?.topics;
+    let existing = retried(|| client.fetch(&LIST_TOPICS, [], &[])).await?.topics;
     for topic in restored.topics.iter_mut().filter(|topic| topic.obstacle.is_none()) {
         if !existing.iter().any(|it| it.topic == topic.topic) {
             topic.obstacle = Some("it was deleted during the restore".to_owned());

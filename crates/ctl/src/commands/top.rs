@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report, Suggestions};
-use chronik_common::config::Environment;
+use chronik_config::Environment;
 use chronik_tui::{Theme, TopError, TopOptions, View};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -181,7 +181,7 @@ fn may_arm(call: &Call<'_>) -> Result<(), CommandError> {
 #[cfg(test)]
 mod tests {
     use chronik_common::admin::command::Session;
-    use chronik_common::config::Environment;
+    use chronik_config::Environment;
 
     use super::*;
     use crate::support::confirm::tests::Person;

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{RackTraffic, TrafficFlow, TrafficSaving};
+use chronik_admin_types::v1::{RACK_TRAFFIC, RackTraffic, TrafficFlow, TrafficSaving};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::units::{bytes, grouped};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{bytes, grouped};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -57,7 +57,7 @@ impl TrafficArgs {
             ("limit", Some((self.limit + 1).min(MAX_LIMIT).to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let mut traffic = call.client(&self.common)?.traffic(&query).await?;
+        let mut traffic = call.client(&self.common)?.fetch_current(&RACK_TRAFFIC, [], &query).await?;
         let note = truncate(&mut traffic, self.limit as usize);
         let report = render_response(
             &self.common,
@@ -93,7 +93,8 @@ impl Excerpt {
             return Self::default();
         }
         query.push(("limit", EXCERPT_FLOWS.to_string()));
-        let response = tokio::time::timeout(EXCERPT_TIMEOUT, client.traffic(&query)).await;
+        let response =
+            tokio::time::timeout(EXCERPT_TIMEOUT, client.fetch_current(&RACK_TRAFFIC, [], &query)).await;
         Self(response.ok().and_then(Result::ok).unwrap_or_default())
     }
 

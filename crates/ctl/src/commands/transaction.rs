@@ -6,14 +6,14 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use chronik_admin_types::v1::{
-    ACKNOWLEDGE_TRANSACTIONS, AbortTransactionRequest, AcknowledgeTransactionsRequest,
-    AcknowledgedTransactions, LIST_TRANSACTIONS, TransactionList, TransactionView,
+    ABORT_TRANSACTION, ACKNOWLEDGE_TRANSACTIONS, AbortTransactionRequest, AcknowledgeTransactionsRequest,
+    AcknowledgedTransactions, DESCRIBE_TOPIC, LIST_TRANSACTIONS, TransactionList, TransactionView,
 };
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{count, duration, seconds_between};
-use chronik_common::now_ms;
-use chronik_common::screen::{broken, visible, width};
+use chronik_util::now_ms;
+use chronik_util::screen::{broken, visible, width};
+use chronik_util::units::{count, duration, seconds_between};
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};
@@ -128,7 +128,8 @@ impl ListArgs {
             found.hidden = found.hidden_by_topic.values().sum();
             // The list omits the partitions of a hidden topic, which would appear to have no transactions.
             if client.is_bound()
-                && let Err(denial @ AdminError::Unauthorized { .. }) = client.topic(topic).await
+                && let Err(denial @ AdminError::Unauthorized { .. }) =
+                    client.fetch(&DESCRIBE_TOPIC, [topic], &[]).await
             {
                 return Err(denial.into());
             }
@@ -175,7 +176,7 @@ impl AbortArgs {
             reason,
         };
         if call.decides(&self.change) {
-            let shown = client.abort_transaction(&request).await?.transaction;
+            let shown = client.send(&ABORT_TRANSACTION, [], &request).await?.transaction;
             request.serial = Some(shown.serial);
             call.session.console.note(&rows(&[shown], now_ms(), width()));
         }
@@ -184,16 +185,16 @@ impl AbortArgs {
         if request.serial.is_none() && !self.change.dry_run {
             // The client repeats a request whose response was lost, and that must not hit the next
             // transaction.
-            request.serial = Some(client.abort_transaction(&request).await?.transaction.serial);
+            request.serial = Some(client.send(&ABORT_TRANSACTION, [], &request).await?.transaction.serial);
         }
         request.dry_run = self.change.dry_run;
-        let aborted = client.abort_transaction(&request).await?;
+        let aborted = client.send(&ABORT_TRANSACTION, [], &request).await?;
         let table = |width| {
             if aborted.dry_run {
                 let shown = rows(std::slice::from_ref(&aborted.transaction), now_ms(), width);
                 shown + "\nNothing was changed: this was a dry run.\n"
             } else {
-                format!("The transaction of {} is aborted.\n", chronik_common::screen::visible(&id))
+                format!("The transaction of {} is aborted.\n", chronik_util::screen::visible(&id))
             }
         };
         render_response(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use chronik_admin_types::v1::{Effect, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
 use clap::Args;
 
 use crate::support::INCOMPLETE;

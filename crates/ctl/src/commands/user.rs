@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::UnknownUser;
 use chronik_admin_types::v1::{
-    CreateUserRequest, DeleteUserRequest, DependantsRequest, NewPassword, SetPasswordRequest, USER_USAGE,
-    UserView,
+    CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_USERS,
+    NewPassword, SET_PASSWORD, SetPasswordRequest, USER_USAGE, UserView,
 };
-use chronik_common::CommandLine;
-use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{visible, width};
+use chronik_util::CommandLine;
+use chronik_util::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -21,7 +20,7 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants;
 use crate::support::input::password_file;
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::{validate, validate_with};
+use crate::support::preview::validated;
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::time;
 use crate::support::usage::{ANY_USE, LastUses, OLD_PASSWORD};
@@ -161,7 +160,7 @@ impl UserCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut users = client.users().await?.users;
+        let mut users = client.fetch(&LIST_USERS, [], &[]).await?.users;
         call.warn_if_stale(&client);
         users.retain(|user| self.matching.matches(&user.name));
         let uses = if users.is_empty() {
@@ -186,7 +185,7 @@ impl ListArgs {
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, name) = (call.client(&self.common)?, &self.name);
-        let users = client.users().await?.users;
+        let users = client.fetch(&LIST_USERS, [], &[]).await?.users;
         call.warn_if_stale(&client);
         let Some(user) = users.iter().find(|user| user.name == *name) else {
             let text = format!(
@@ -228,11 +227,12 @@ impl CreateArgs {
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {
-            let report = validate(&client, &self.common, &effect, Proposal::CreateUser(&request)).await?;
+            client.dry_run(&CREATE_USER, [], &request).await?;
+            let report = validated(&self.common, &effect, None)?;
             warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
         }
-        let new = client.create_user(&request).await?;
+        let new = client.send(&CREATE_USER, [], &request).await?;
         warn_of_spaces(call, request.password.as_deref());
         shown(&self.common, &new, "is created")
     }
@@ -257,13 +257,13 @@ impl PasswordArgs {
             reason: self.change.intent.reason.clone(),
         };
         if self.change.dry_run {
-            let proposal = Proposal::SetPassword(&self.given.name, &request);
-            let report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;
+            client.dry_run(&SET_PASSWORD, [&self.given.name], &request).await?;
+            let report = validated(&self.common, &effect, Some(&affected))?;
             dependants::warn(call, &self.change, &affected);
             warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
         }
-        let new = client.set_password(&self.given.name, &request).await?;
+        let new = client.send(&SET_PASSWORD, [&self.given.name], &request).await?;
         dependants::warn(call, &self.change, &affected);
         warn_of_spaces(call, request.password.as_deref());
         // Standard output ends with the password, which scripts may rely on.
@@ -327,8 +327,8 @@ impl DeleteArgs {
         .await;
         let request = DeleteUserRequest { dry_run: false, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
-            let proposal = Proposal::DeleteUser(name, &request);
-            let mut report = validate_with(&client, &self.common, &effect, proposal, Some(&affected)).await?;
+            client.dry_run(&DELETE_USER, [name], &request).await?;
+            let mut report = validated(&self.common, &effect, Some(&affected))?;
             if self.common.output.is_for_people() {
                 report.text += &dependants::render_verdict(&affected, width());
                 report.text += &preview().await;
@@ -342,7 +342,7 @@ impl DeleteArgs {
             call.session.console.note(text.trim_start());
         }
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
-        client.delete_user(name, &request).await?;
+        client.send(&DELETE_USER, [name], &request).await?;
         dependants::warn(call, &self.change, &affected);
         let rules = UserRules::fetch(&client, name).await.ok();
         let text = |width| {

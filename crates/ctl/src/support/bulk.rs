@@ -4,12 +4,12 @@
 
 use std::collections::BTreeSet;
 
+use chronik_admin_types::v1::{LIST_GROUPS, LIST_TOPICS};
 use chronik_admin_types::ErrorCode::NoMatch;
-use chronik_admin_types::v1::LIST_GROUPS;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, line, width};
+use chronik_util::screen::{hanging, line, width};
+use chronik_util::units::count;
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 
@@ -141,7 +141,7 @@ impl BulkChange<'_> {
         let (matching, mut names, missing_nodes): (_, BTreeSet<_>, _) = match self.objects {
             Objects::Changes(ids) => return Ok((ids.iter().cloned().collect(), Vec::new())),
             Objects::Topics(matching) => {
-                let all = client.topics(false).await?;
+                let all = client.fetch(&LIST_TOPICS, [], &[]).await?;
                 (matching, all.topics.into_iter().map(|it| it.topic).collect(), Vec::new())
             }
             Objects::Groups(matching) => {

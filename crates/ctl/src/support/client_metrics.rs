@@ -1,7 +1,7 @@
 //! Renders the metrics that clients push, for `client list` and `why group`.
 
 use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo};
-use chronik_common::admin::units::{duration, grouped};
+use chronik_util::units::{duration, grouped};
 
 use super::table::{Column, known, number, prose, render, text, whole};
 

@@ -10,10 +10,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
-use chronik_admin_types::v1::{LIST_AUDIT, LIST_GROUPS, LIST_KEYS, LIST_TRANSACTIONS, TransactionState};
+use chronik_admin_types::v1::{
+    DELETED_TOPICS, LIST_AUDIT, LIST_CONNECTIONS, LIST_GROUPS, LIST_KEYS, LIST_LINKS, LIST_OPERATIONS,
+    LIST_TRANSACTIONS, LIST_USERS, STATUS, TransactionState,
+};
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::config::Environment;
+use chronik_config::Environment;
 use chronik_login::Login;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
@@ -72,7 +75,7 @@ pub(crate) fn has_flag(flag: &str) -> bool {
 }
 
 async fn user_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    Ok(client.users().await?.users.into_iter().map(|user| user.name).collect())
+    Ok(client.fetch(&LIST_USERS, [], &[]).await?.users.into_iter().map(|user| user.name).collect())
 }
 
 async fn key_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
@@ -80,7 +83,8 @@ async fn key_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
 }
 
 async fn client_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let connections = client.list_connections(&[("limit", "10000".to_owned())]).await?.connections;
+    let connections =
+        client.fetch_current(&LIST_CONNECTIONS, [], &[("limit", "10000".to_owned())]).await?.connections;
     Ok(connections.into_iter().filter_map(|it| it.client_id).collect::<BTreeSet<_>>().into_iter().collect())
 }
 
@@ -91,7 +95,13 @@ pub(crate) fn nodes() -> ArgValueCandidates {
 
 async fn node_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
     // The node answers from what it knows itself: it has no time to ask others.
-    Ok(client.status().await?.nodes.into_iter().map(|node| node.node_id.to_string()).collect())
+    Ok(client
+        .fetch_current(&STATUS, [], &[])
+        .await?
+        .nodes
+        .into_iter()
+        .map(|node| node.node_id.to_string())
+        .collect())
 }
 
 /// Names of topics.
@@ -105,11 +115,11 @@ pub(crate) fn deleted_topics() -> ArgValueCandidates {
 }
 
 async fn deleted_topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    Ok(client.deleted_topics().await?.topics.into_iter().map(|topic| topic.topic).collect())
+    Ok(client.fetch(&DELETED_TOPICS, [], &[]).await?.topics.into_iter().map(|topic| topic.topic).collect())
 }
 
 async fn topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let partitions = client.status().await?.partitions.into_iter();
+    let partitions = client.fetch_current(&STATUS, [], &[]).await?.partitions.into_iter();
     let topics = partitions.map(|partition| partition.topic).filter(|topic| !topic.starts_with("__"));
     Ok(topics.collect::<BTreeSet<_>>().into_iter().collect())
 }
@@ -158,7 +168,7 @@ pub(crate) fn raft_groups() -> ArgValueCandidates {
 }
 
 async fn partition_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let partitions = client.status().await?.partitions.into_iter();
+    let partitions = client.fetch_current(&STATUS, [], &[]).await?.partitions.into_iter();
     Ok(partitions.map(|partition| format!("{}-{}", partition.topic, partition.partition)).collect())
 }
 
@@ -174,7 +184,15 @@ async fn group_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
 /// Names of cluster links.
 pub(crate) fn links() -> ArgValueCandidates {
     ArgValueCandidates::new(|| {
-        live(async |client| Ok(client.links().await?.links.into_iter().map(|link| link.name).collect()))
+        live(async |client| {
+            Ok(client
+                .fetch_current(&LIST_LINKS, [], &[])
+                .await?
+                .links
+                .into_iter()
+                .map(|link| link.name)
+                .collect())
+        })
     })
 }
 
@@ -206,7 +224,7 @@ pub(crate) fn transactions() -> ArgValueCandidates {
 fn operations(running: bool) -> ArgValueCandidates {
     ArgValueCandidates::new(move || {
         live(async |client| {
-            let known = client.operations().await?.operations.into_iter();
+            let known = client.fetch_current(&LIST_OPERATIONS, [], &[]).await?.operations.into_iter();
             let wanted = known.filter(|operation| !running || !operation.state.is_finished());
             Ok(wanted.filter_map(|operation| operation.operation_id).map(|id| id.to_string()).collect())
         })

@@ -75,7 +75,7 @@ pub fn pass(
     if agreed {
         return Ok(());
     }
-    let effect = &*chronik_common::screen::visible(effect);
+    let effect = &*chronik_util::screen::visible(effect);
     if !console.is_attended() {
         return Err(match guarded {
             Some(InUse { name, .. }) => CommandError::Usage(format!(

@@ -7,12 +7,11 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use chronik_common::CommandLine;
 use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
-use chronik_common::config::Environment;
+use chronik_config::Environment;
 use chronik_login::{Login, Provider};
-use chronik_util::text_file;
+use chronik_util::{CommandLine, text_file};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 

@@ -4,9 +4,9 @@
 
 use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::count;
 use serde::Serialize;
 
 use super::call::Call;

@@ -2,8 +2,8 @@
 //! records, and who uses the topic.
 
 use chronik_admin_types::v1::{ChangedValue, Effect, TopicAnswer, TopicClient, TopicClients};
-use chronik_common::CommandLine;
-use chronik_common::admin::units::{bytes, count, duration};
+use chronik_util::CommandLine;
+use chronik_util::units::{bytes, count, duration};
 
 use super::table::{Column, known, missing, number, prose, quantity, render, text};
 
@@ -15,7 +15,7 @@ pub(crate) const COMPACTION: &str =
 
 /// Renders the response to a change of a topic, with everything that a dry run reports.
 pub(crate) fn render_effect(response: &TopicAnswer, width: Option<u16>) -> String {
-    let mut out = format!("{}\n", chronik_common::screen::visible(&response.message));
+    let mut out = format!("{}\n", chronik_util::screen::visible(&response.message));
     if let Some(effect) = &response.effect {
         if starts_compaction(&response.changes) {
             out += COMPACTION;

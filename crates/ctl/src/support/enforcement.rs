@@ -1,5 +1,6 @@
 //! Reports ACL entries that are stored but protect nothing.
 
+use chronik_admin_types::v1::LIST_ACLS;
 use chronik_common::admin::AdminClient;
 use clap::Args;
 
@@ -24,7 +25,7 @@ impl PrepareArgs {
             return 0;
         }
         // Entries are not needed, and few or none have this type.
-        let warning = match client.acls(&[("resource_type", "delegation_token".to_owned())]).await {
+        let warning = match client.fetch(&LIST_ACLS, [], &[("resource_type", "delegation_token".to_owned())]).await {
             Ok(acls) if acls.applied => return 0,
             Ok(_) => "The cluster does not enforce ACLs, so every client may still do everything. Set acl.enabled = true \
                       on the nodes, or pass --prepare if that is to follow."

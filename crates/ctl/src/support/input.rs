@@ -4,9 +4,8 @@
 
 use std::path::Path;
 
-use chronik_common::admin::units;
 use chronik_metadata::{built_in, defaulted_by};
-use chronik_util::{input, text_file};
+use chronik_util::{input, text_file, units};
 use clap::ArgMatches;
 
 use super::table::whole;

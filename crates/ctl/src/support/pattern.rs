@@ -2,8 +2,8 @@
 //!
 //! Must never: treat a positional name as a pattern.
 
-use chronik_common::screen::visible;
 use chronik_metadata::name_pattern;
+use chronik_util::screen::visible;
 use clap::Args;
 
 /// The patterns that select names.

@@ -5,8 +5,8 @@
 
 use chronik_admin_types::v1::{DependantList, Hazard, Hazards};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::{AdminClient, AdminError, Proposal};
-use chronik_common::screen::{hanging, width};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_util::screen::{hanging, width};
 use serde::Serialize;
 
 use super::call::{Call, render_response};
@@ -92,25 +92,12 @@ struct Validated<'a> {
     dry_run: bool,
 }
 
-/// Dry-runs a change that has no plan to show.
-pub(crate) async fn validate(
-    client: &AdminClient,
+/// Reports a dry run that has passed, and has no plan to show. JSON and YAML get the dependants.
+pub(crate) fn validated(
     common: &CommonArgs,
     what: &str,
-    proposal: Proposal<'_>,
-) -> Result<Report, CommandError> {
-    validate_with(client, common, what, proposal, None).await
-}
-
-/// Like [`validate`]. JSON and YAML get the dependants.
-pub(crate) async fn validate_with(
-    client: &AdminClient,
-    common: &CommonArgs,
-    what: &str,
-    proposal: Proposal<'_>,
     dependants: Option<&DependantList>,
 ) -> Result<Report, CommandError> {
-    client.dry_run(proposal).await?;
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
     render_response(

@@ -11,9 +11,8 @@ use chronik_acl::{
     operations_on,
 };
 use chronik_admin_types::v1::QuotaEntity;
-use chronik_common::CommandLine;
-use chronik_common::screen::visible;
-use chronik_util::validate_topic_name;
+use chronik_util::screen::visible;
+use chronik_util::{CommandLine, validate_topic_name};
 
 use super::call::Call;
 

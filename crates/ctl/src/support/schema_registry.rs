@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use chronik_common::admin::command::CommandError;
-use chronik_common::config::Environment;
+use chronik_config::Environment;
 use chronik_schema::{Credentials, Decoder, ProtoFiles, RegistryConfig, check_url};
 use chronik_util::input::duration;
 use clap::{Args, ValueHint};

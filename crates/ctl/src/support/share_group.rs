@@ -4,12 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{GroupInfo, GroupPartition, ShareDetail, SharePartition};
-use chronik_common::CommandLine;
 use chronik_common::admin::command::CommonArgs;
-use chronik_common::admin::explain::{explain_share, holder, stuck_partition};
-use chronik_common::admin::units::{count, duration, grouped, seconds_between};
-use chronik_common::admin::{in_flight, offset_range};
-use chronik_common::screen::{hanging, line};
+use chronik_common::admin::{explain_share, holder, in_flight, stuck_partition};
+use chronik_util::CommandLine;
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{count, duration, grouped, offset_range, seconds_between};
 
 use super::call::Call;
 use super::table::{Column, facts, known, listed, number, prose, quantity, render, text};

@@ -1,8 +1,8 @@
 //! What the tables and lists of `chronikctl` have in common. The layout of a table is decided in
 //! `chronik_common::admin::table`.
 
-use chronik_common::admin::units::{count, grouped};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{count, grouped};
 
 pub use chronik_common::admin::ids;
 pub use chronik_common::admin::table::{Column, number, prose, quantity, render, text};

@@ -1,6 +1,6 @@
 //! Reads the times of flags with [`Time`], and prints times.
 
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use chronik_util::time::{Form, Time};
 use jiff::Timestamp;
 

@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::Truncation;
 use chronik_common::admin::command::{CommonArgs, Output, Report};
-use chronik_common::admin::units::grouped;
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::grouped;
 
 use super::INCOMPLETE;
 use super::call::Call;

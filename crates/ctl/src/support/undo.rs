@@ -2,7 +2,7 @@
 
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommonArgs, Output, Report};
-use chronik_common::screen::{line, paragraph};
+use chronik_util::screen::{line, paragraph};
 
 use super::call::Call;
 

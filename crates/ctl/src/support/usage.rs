@@ -4,9 +4,9 @@
 
 use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageList};
 use chronik_common::admin::AdminClient;
-use chronik_common::screen::hanging;
 use chronik_tui::texts;
 pub(crate) use chronik_tui::texts::largest_unit;
+use chronik_util::screen::hanging;
 use serde::Serialize;
 
 use super::table::{known, render, text};

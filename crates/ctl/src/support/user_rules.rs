@@ -1,10 +1,10 @@
 //! The ACLs and quotas that name a user, and outlive it.
 
-use chronik_admin_types::v1::{AclEntry, QuotaView, quota_entity_text};
-use chronik_common::CommandLine;
+use chronik_admin_types::v1::{AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, quota_entity_text};
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, line, paragraph};
+use chronik_util::CommandLine;
+use chronik_util::screen::{hanging, line, paragraph};
 use serde::Serialize;
 
 use super::call::Call;
@@ -22,8 +22,8 @@ pub(crate) struct UserRules {
 impl UserRules {
     pub(crate) async fn fetch(client: &AdminClient, user: &str) -> Result<Self, AdminError> {
         let principal = format!("User:{user}");
-        let listed = client.acls(&[("principal", principal.clone())]).await?;
-        let mut quotas = client.quotas().await?.quotas;
+        let listed = client.fetch(&LIST_ACLS, [], &[("principal", principal.clone())]).await?;
+        let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
         quotas.retain(|quota| quota.entity.get("user").and_then(Option::as_deref) == Some(user));
         Ok(Self {
             acls: listed.acls,

@@ -1,9 +1,9 @@
 //! Fetches and renders the vital signs of clients.
 
 use chronik_admin_types::v1::{ClientActivity, ClientVitals, Diagnosis, LIST_CLIENTS};
-use chronik_common::admin::units::{bytes, count, duration, grouped};
 use chronik_common::admin::{AdminClient, AdminError, Query, ids};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{bytes, count, duration, grouped};
 
 use super::call::Call;
 use super::table::{Column, known, number, prose, render, text, whole};

@@ -1,10 +1,10 @@
 //! The details of a client: its diagnoses with their remedies, its traffic and latency, and its errors.
 
 use chronik_admin_types::v1::ClientVitals;
-use chronik_common::CommandLine;
-use chronik_common::admin::units::{count, duration, grouped};
-use chronik_common::admin::{human_bytes, ids};
-use chronik_common::screen::visible;
+use chronik_common::admin::ids;
+use chronik_util::screen::visible;
+use chronik_util::units::{count, duration, grouped};
+use chronik_util::{CommandLine, units};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -107,7 +107,7 @@ fn traffic(client: &ClientVitals) -> Vec<String> {
             "Produce latency {total}: quota {quota}, queue {queue}, flush {flush}, follower {wait}{follower}"
         ));
     }
-    let batch = client.batch_bytes.map(|bytes| format!(" in batches of {}", human_bytes(bytes)));
+    let batch = client.batch_bytes.map(|bytes| format!(" in batches of {}", units::bytes(bytes)));
     lines.push(format!(
         "Produces {} ({} records/s){}, fetches {}",
         Unit::BytesPerSecond.render(client.produced_bytes_per_sec),

@@ -1,7 +1,7 @@
 //! The details of an event: everything that it touched, what explains it, and what it explains.
 
 use chronik_admin_types::v1::Event;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

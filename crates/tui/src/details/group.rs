@@ -6,11 +6,10 @@ use std::collections::HashMap;
 use chronik_admin_types::v1::{
     GroupInfo, GroupPartition, GroupSummary, ShareDetail, SharePartition, StreamsDetail,
 };
-use chronik_common::admin::explain::{explain_share, explain_stuck, holder, stuck_partition};
 use chronik_common::admin::names::shorten_one;
-use chronik_common::admin::units::{count, duration, grouped, seconds_between};
-use chronik_common::admin::{in_flight, offset_range};
-use chronik_common::screen::visible;
+use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, stuck_partition};
+use chronik_util::screen::visible;
+use chronik_util::units::{count, duration, grouped, offset_range, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

@@ -1,8 +1,8 @@
 //! The details of a node: its last hour, what is on it, and what happens if it stops now.
 
+use chronik_admin_types::Role;
 use chronik_admin_types::v1::{CanStop, NodeView, PartitionView, Severity};
-use chronik_common::admin::Role;
-use chronik_common::admin::units::grouped;
+use chronik_util::units::grouped;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -92,7 +92,7 @@ fn about(node: &NodeView) -> String {
     let admin = node.admin.as_ref().map_or(String::new(), |admin| format!(" · admin API on {admin}"));
     let leads = if node.role == Some(Role::Leader) { " · leads the metadata" } else { "" };
     let text = format!("{}{rack} · version {}{admin}{leads}", node.kafka, node.version);
-    chronik_common::screen::visible(&text).into_owned()
+    chronik_util::screen::visible(&text).into_owned()
 }
 
 fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, area: Rect) {

@@ -1,7 +1,8 @@
 //! The details of an operation: how far it has come, what it waits for, and what it moves.
 
-use chronik_common::admin::{OperationView, ids};
-use chronik_common::screen::visible;
+use chronik_admin_types::OperationView;
+use chronik_common::admin::ids;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

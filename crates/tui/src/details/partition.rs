@@ -1,9 +1,8 @@
 //! The details of a partition: each of its replicas, how far they were behind, its topic, and what happened to it.
 
 use chronik_admin_types::v1::{Follower, PartitionView};
-use chronik_common::admin::human_bytes;
-use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
+use chronik_util::units::{self, duration, grouped, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -78,7 +77,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
 
 fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect) {
     let ago = |at_ms| format!("; scrubbed {} ago", duration(seconds_between(at_ms, data.now_ms)));
-    let but = |uncompacted| format!("; {} not compacted", human_bytes(uncompacted));
+    let but = |uncompacted| format!("; {} not compacted", units::bytes(uncompacted));
     let note = format!(
         "{} of {} replicas are in sync; acks=all needs {}{}{}",
         view.isr.len(),
@@ -104,7 +103,7 @@ fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rec
         let [full, rest] = meter(lacks as f64 / worst, METER, WARNING);
         let x = put(buffer, x, y, max_width, &vec![full, rest].into());
         let is_known = follower(view, id).is_some();
-        let bytes = if is_known { human_bytes(lacks) } else { "-".into() };
+        let bytes = if is_known { units::bytes(lacks) } else { "-".into() };
         let text = format!(" {bytes:>10}  {}", follows(data, view, id, lacks));
         write(buffer, x, y, area.right().saturating_sub(x), &text, INK);
     }

@@ -2,8 +2,8 @@
 //! the worst follower. Beside it stands which nodes the majority depends on.
 
 use chronik_admin_types::v1::{Event, RaftView, partition_named};
-use chronik_common::admin::units::{duration, grouped};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
+use chronik_util::units::{duration, grouped};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

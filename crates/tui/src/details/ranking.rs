@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::PartitionView;
 use chronik_common::admin::names::shorten;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

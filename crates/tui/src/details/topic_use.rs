@@ -1,7 +1,7 @@
 //! The settings of a topic, and the clients and groups that use it.
 
 use chronik_admin_types::v1::{ClientActivity, TopicConfigEntry};
-use chronik_common::admin::units::grouped;
+use chronik_util::units::grouped;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

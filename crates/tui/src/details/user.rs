@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chronik_acl::{PatternType, Permission, WILDCARD};
 use chronik_admin_types::v1::{AclEntry, QuotaView, quota_entity_text};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

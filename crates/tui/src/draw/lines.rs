@@ -180,7 +180,7 @@ pub fn number(value: f64) -> String {
     match value {
         value if value < 0.05 => "0".into(),
         value if value < 9.95 => format!("{value:.1}"),
-        value if value < 9_999.5 => chronik_common::admin::units::grouped(value.round() as u64),
+        value if value < 9_999.5 => chronik_util::units::grouped(value.round() as u64),
         value if value < 999_500.0 => format!("{:.0}k", value / 1e3),
         value => format!("{:.1}M", value / 1e6),
     }

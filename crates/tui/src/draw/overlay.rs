@@ -4,7 +4,7 @@
 
 use chronik_common::admin::ids;
 use chronik_common::admin::names::shorten_one;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::symbols::border;

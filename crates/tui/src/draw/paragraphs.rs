@@ -1,6 +1,6 @@
 //! Draws sentences below each other, each with a mark. They are wrapped at spaces and never cut.
 
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

@@ -2,7 +2,7 @@
 //! the focus.
 
 use chronik_common::admin::names::shorten_one;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

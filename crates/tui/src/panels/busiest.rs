@@ -1,7 +1,7 @@
 //! Shows the users' topics, the one with the highest write rate first.
 
 use chronik_common::admin::names::shorten;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::Event;
 use chronik_common::admin::names::shorten_one;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -1,7 +1,7 @@
 //! The last two rows of the screen: the last hour, and the keys that work now.
 
-use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
+use chronik_util::units::{duration, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};

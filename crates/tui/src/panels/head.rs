@@ -2,10 +2,10 @@
 //!
 //! Must never leave out the verdict or the time; names and counters that are 0 go first.
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::{PartitionState, Scrubbed, Severity, TOLERANCE_FINDINGS, Verdict};
-use chronik_common::admin::units::{duration, grouped, seconds_between};
-use chronik_common::admin::{NodeState, human_bytes};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
+use chronik_util::units::{self, duration, grouped, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -317,7 +317,7 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         count("moving", state(PartitionState::Moving), None),
         Counter {
             name: "replica lag",
-            value: human_bytes(lacks),
+            value: units::bytes(lacks),
             min_width: 8,
             fault: (lacks > 0).then_some(BOLD),
         },

@@ -4,9 +4,9 @@
 //! cell stands for one partition, or for the smallest number of neighbours with which all lanes fit on the
 //! screen.
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::EventKind;
-use chronik_common::admin::NodeState;
-use chronik_common::admin::units::{duration, grouped, seconds_between};
+use chronik_util::units::{duration, grouped, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

@@ -1,6 +1,6 @@
 //! Shows the table of nodes. They are sorted by id, so that each of them keeps its place.
 
-use chronik_common::admin::NodeState;
+use chronik_admin_types::NodeState;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

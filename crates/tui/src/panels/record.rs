@@ -1,7 +1,7 @@
 //! Draws the records view: where the record is, remarks about it, and its key, headers and value.
 
-use chronik_common::admin::units::{duration, seconds_between};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
+use chronik_util::units::{duration, seconds_between};
 use jiff::Timestamp;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use chronik_admin_types::v1::{PartitionState, PartitionView};
 use chronik_common::admin::names::shorten;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 

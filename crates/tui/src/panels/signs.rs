@@ -1,8 +1,8 @@
 //! The last row of the map: what its signs mean, or what is known about the partition under the cursor.
 
 use chronik_admin_types::v1::PartitionView;
-use chronik_common::admin::human_bytes;
 use chronik_common::admin::names::shorten_one;
+use chronik_util::units;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -73,11 +73,11 @@ fn description(data: Data<'_>, view: &PartitionView, columns: usize) -> Line<'st
     let list = |ids: Vec<i32>| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
     let missing: Vec<i32> = view.replicas.iter().copied().filter(|id| !view.isr.contains(id)).collect();
     let not = if missing.is_empty() { String::new() } else { format!(", out of sync {}", list(missing)) };
-    let name = chronik_common::screen::visible(&partitions::title(view)).into_owned();
+    let name = chronik_util::screen::visible(&partitions::title(view)).into_owned();
     let mut line =
         Line::from(vec![Span::raw(format!("  {leader}  in sync {}{not}", list(view.isr.clone())))]);
     if let Some(lag) = view.max_lag_bytes.filter(|lag| *lag > 0) {
-        line.push_span(format!("  lag {}, ", human_bytes(lag)));
+        line.push_span(format!("  lag {}, ", units::bytes(lag)));
         line.extend(partitions::pace(data, view).status());
     }
     let max_width = columns.saturating_sub(line.width()).max(columns / 3);

@@ -29,7 +29,7 @@ impl Entry {
     fn of(item: Item<'_>, look: Look<'_>, columns: u16) -> Self {
         let max_width = usize::from(columns).saturating_sub(BEFORE + 1);
         let sentence =
-            chronik_common::screen::visible(&look.state.suggestions.text(&item.sentence())).into_owned();
+            chronik_util::screen::visible(&look.state.suggestions.text(&item.sentence())).into_owned();
         // Below 60 columns the name of the program is not shown. It is copied all the same.
         let command =
             item.command().map(|command| look.state.addressed(&command)).map(|command| match columns {

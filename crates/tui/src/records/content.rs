@@ -3,8 +3,8 @@
 //! Every row has passed through `chronik_common::record_text`. The size of the result is bounded.
 
 use chronik_admin_types::v1::{RecordBytes, RecordView};
-use chronik_common::admin::human_bytes;
 use chronik_common::record_text::{escaped, hex, hex_dump};
+use chronik_util::units;
 use serde::de::IgnoredAny;
 
 use crate::draw::text::width;
@@ -126,7 +126,7 @@ impl Field {
             let remark = if self.size.is_some() { "empty" } else { null };
             return vec![Row::Title(title, String::new()), Row::Remark(remark.to_owned())];
         };
-        let mut rows = vec![Row::Title(title, format!("{}, {}", self.format, human_bytes(size as u64)))];
+        let mut rows = vec![Row::Title(title, format!("{}, {}", self.format, units::bytes(size as u64)))];
         rows.extend(self.error.clone().map(Row::Remark));
         let is_cut = if let Some(lines) = self.lines.as_ref().filter(|_| !as_hex) {
             rows.extend(lines.iter().cloned());
@@ -155,7 +155,7 @@ fn inline(bytes: &RecordBytes) -> String {
         None => format!("0x{}", hex(&bytes[..bytes.len().min(MAX_HEADER_BYTES)])),
     };
     if bytes.len() > MAX_HEADER_BYTES {
-        format!("{text}… ({})", human_bytes(bytes.len() as u64))
+        format!("{text}… ({})", units::bytes(bytes.len() as u64))
     } else {
         text
     }
@@ -201,7 +201,7 @@ fn wrapped(row: Row, columns: usize) -> Vec<Row> {
     match row {
         Row::Title(..) => vec![row],
         Row::Remark(text) => {
-            chronik_common::screen::broken(&text, columns).into_iter().map(Row::Remark).collect()
+            chronik_util::screen::broken(&text, columns).into_iter().map(Row::Remark).collect()
         }
         Row::Text(name, text) => {
             let mut rows = Vec::new();

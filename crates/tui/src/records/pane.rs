@@ -1,7 +1,7 @@
 //! The state of the records view, and what its keys do.
 
-use chronik_common::CommandLine;
 use chronik_schema::search::Condition;
+use chronik_util::CommandLine;
 
 use super::content::Row;
 use super::{At, PartitionName, Seek, SeekResult};

@@ -7,9 +7,9 @@
 use std::ops::Range;
 
 use chronik_admin_types::v1::RecordView;
-use chronik_common::admin::units::count;
 use chronik_schema::Decoder;
 use chronik_schema::search::{Condition, NotCompared, matches};
+use chronik_util::units::count;
 
 use super::seek::{Log, Source};
 use super::{At, SeekResult};

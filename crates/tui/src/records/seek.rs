@@ -10,8 +10,7 @@ use chronik_admin_types::v1::{
     DESCRIBE_GROUP, GroupInfo, PartitionOffsets, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
     RecordPage, RecordView, SkippedOffsets,
 };
-use chronik_common::admin::explain::stuck_partition;
-use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::admin::{AdminClient, AdminError, stuck_partition};
 use chronik_schema::Decoder;
 use futures::future::try_join_all;
 
@@ -68,7 +67,7 @@ pub(crate) async fn seek(
 /// Reads the last record of a few partitions, asks which others have a later one, and repeats that.
 async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<SeekResult<RecordView>, String> {
     let time = |found: &SeekResult<RecordView>| found.record.as_ref().map(|record| record.timestamp_ms);
-    let (mut newest, mut visited, began_ms) = (None, BTreeSet::new(), chronik_common::now_ms());
+    let (mut newest, mut visited, began_ms) = (None, BTreeSet::new(), chronik_util::now_ms());
     loop {
         let at_ms = newest.as_ref().and_then(time).map(|ms: i64| ms.max(-1).saturating_add(1));
         let all = source.offsets(topic, RecordOffsetsRequest { at_ms, ..Default::default() }).await?;

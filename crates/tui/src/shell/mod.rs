@@ -12,6 +12,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{LIST_OPERATIONS, MEMBERS};
 use chronik_common::admin::command::{Report, Suggestions};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::Decoder;
@@ -184,7 +185,8 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<Report, TopE
     // The stream omits the operations that a bound caller may not list.
     if options.view == View::Operations
         && options.replay.is_none()
-        && let Err(denial @ AdminError::Unauthorized { .. }) = client.operations().await
+        && let Err(denial @ AdminError::Unauthorized { .. }) =
+            client.fetch_current(&LIST_OPERATIONS, [], &[]).await
     {
         return Err(TopError::Admin(denial));
     }
@@ -225,7 +227,7 @@ async fn first_snapshot(client: &AdminClient, state: &mut State) -> Result<(), T
     match (first, &state.link) {
         (Ok(Ok(true)), _) => Ok(()),
         (Ok(Err(rejection)), _) => Err(TopError::Admin(rejection)),
-        (_, Some(Link::Lost { .. })) => match client.members().await {
+        (_, Some(Link::Lost { .. })) => match client.fetch_current(&MEMBERS, [], &[]).await {
             Err(error) => Err(TopError::Admin(error)),
             Ok(_) => Err(TopError::NoSnapshot),
         },

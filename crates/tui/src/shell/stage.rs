@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::AdminClient;
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use futures::future::BoxFuture;
 use tokio::sync::mpsc::{self, Sender};
 use tokio::task::JoinHandle;

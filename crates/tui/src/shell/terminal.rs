@@ -5,7 +5,7 @@ use std::mem::ManuallyDrop;
 use std::panic;
 use std::time::Duration;
 
-use chronik_common::now_ms;
+use chronik_util::now_ms;
 use crossterm::clipboard::CopyToClipboard;
 use crossterm::event::{
     DisableMouseCapture, EnableMouseCapture, Event as Input, EventStream, KeyCode, KeyEvent, KeyEventKind,

@@ -1,7 +1,7 @@
 //! The data that views and panels can use.
 
+use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{ClientVitals, Finding, GroupSummary, NodeView};
-use chronik_common::admin::OperationView;
 
 use super::journal::Journal;
 use super::model::Model;

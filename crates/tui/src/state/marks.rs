@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::{NodeView, PartitionState, PartitionView};
-use chronik_common::admin::NodeState;
 
 use super::model::is_internal;
 use super::past::BEHIND_BYTES;

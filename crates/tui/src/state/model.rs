@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use chronik_admin_types::Role;
 use chronik_admin_types::v1::{
     Delta, FaultTolerance, PartitionState, PartitionView, RaftView, Scrubbed, Snapshot, ToleranceBuilder,
 };
-use chronik_common::admin::Role;
 
 use super::marks::Map;
 use super::past::BEHIND_BYTES;

@@ -3,8 +3,9 @@
 //! What the server would reject in any case is rejected here, while the user can still correct it. The server
 //! has the last word.
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::{NodeView, PartitionView};
-use chronik_common::admin::{NodeState, ids};
+use chronik_common::admin::ids;
 
 use super::Data;
 use crate::act::Act;

@@ -2,7 +2,7 @@
 //! node can be stopped, a topic's settings, the clients and the users.
 
 use chronik_admin_types::v1::{CanStop, ClientActivity, GroupInfo};
-use chronik_common::admin::units::{duration, seconds_between};
+use chronik_util::units::{duration, seconds_between};
 
 use super::State;
 use super::users::UserList;

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{AclEntry, ObjectUsage, QuotaView, UserView};
-use chronik_common::admin::units::grouped;
+use chronik_util::units::grouped;
 
 use crate::event::{Unlisted, UserReport};
 use crate::texts;

@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{
     Delta, Event as JournalEvent, EventKind, Finding, Follower, GroupSummary, HealthReport, NodeView,
     PartitionState, PartitionView, RaftView, Severity, Snapshot, Verdict,
 };
-use chronik_common::admin::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
+use chronik_admin_types::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
 
 use crate::event::{Event, Key, Link};
 use crate::state::{Action, State};

@@ -1,7 +1,7 @@
 //! Tests of moving replicas: the user names the nodes, the server plans, and the user confirms.
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::Delta;
-use chronik_common::admin::NodeState;
 
 use super::fixture::{dashboard, partition, snapshot, types};
 use super::reducer::delta;

@@ -213,7 +213,7 @@ fn the_fault_tolerance_does_not_count_a_replica_that_lags() {
         only.raft.as_mut().unwrap().followers[0].trails_by_bytes = lag;
         cluster.partitions.push(only.into());
         for node in &mut cluster.nodes {
-            (node.alive, node.role) = (true, Some(chronik_common::admin::Role::Follower));
+            (node.alive, node.role) = (true, Some(chronik_admin_types::Role::Follower));
         }
         state.on(Event::Snapshot(Box::new(cluster)));
         state.data().model.tolerance.nodes.as_ref().unwrap().count

@@ -126,7 +126,7 @@ fn a_question_shows_the_plan_the_command_and_cancel_first() {
 fn a_question_and_a_copied_command_address_the_cluster_of_the_dashboard() {
     let mut state = dashboard(View::Partitions, true);
     state.context = Some(Context { name: "staging".into(), colour: None });
-    state.suggestions.leading = chronik_common::CommandLine::default().option("--context", "staging");
+    state.suggestions.leading = chronik_util::CommandLine::default().option("--context", "staging");
     let copied = state.on(Event::Key(Key::Char('y')));
     assert_eq!(copied, [Action::Copy("chronikctl --context staging partition describe orders-3".into())]);
     types(&mut state, "jt");

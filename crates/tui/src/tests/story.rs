@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     GroupPartition, GroupSummary, HealthReport, NodePast, NodeView, PartitionState, PartitionView, Past,
     RaftView, Severity, Snapshot, Verdict, VerdictFrom,
 };
-use chronik_common::admin::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
+use chronik_admin_types::{BlockedOn, NodeState, OperationKind, OperationState, OperationView};
 
 use crate::event::{Event, Link, QueryResult};
 use crate::state::{Context, State};
@@ -299,7 +299,7 @@ fn health(partitions: &[Arc<PartitionView>], at_ms: i64) -> HealthReport {
     };
     let lost = if is_down(at_ms) { vec!["node 5".to_owned()] } else { vec![] };
     let behind = in_state(PartitionState::UnderReplicated);
-    let count = chronik_common::admin::units::grouped(behind.len() as u64);
+    let count = chronik_util::units::grouped(behind.len() as u64);
     add(
         "node_down",
         Severity::Critical,

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use chronik_common::admin::human_bytes;
+use chronik_util::units;
 use ratatui::text::Line;
 
 use super::pace::Pace;
@@ -130,7 +130,7 @@ impl Rows for Behind {
         let window = (data.now_ms - WINDOW_MS, data.now_ms);
         match (column, Who::get(data, index)) {
             (0, _) => ink(self.name(data, index)),
-            (1, Some(Who::Node(_, bytes))) => ink(human_bytes(bytes)),
+            (1, Some(Who::Node(_, bytes))) => ink(units::bytes(bytes)),
             (1, Some(Who::Group(group, _))) => super::count(data.groups()[group].lag.map(i64::unsigned_abs)),
             (2, Some(Who::Node(..))) => super::known::<u8>(None),
             (2, Some(Who::Group(group, _))) => groups::time_lag(data, &data.groups()[group]),

@@ -5,9 +5,9 @@
 use std::borrow::Cow;
 
 use chronik_admin_types::v1::{ClientActivity, ClientVitals};
-use chronik_common::CommandLine;
 use chronik_common::admin::ids;
-use chronik_common::admin::units::{duration, grouped};
+use chronik_util::CommandLine;
+use chronik_util::units::{duration, grouped};
 use ratatui::text::Line;
 
 use super::{Column, Order, Rows, column, count, ink, known, marked, names, number, short_rate, styled};

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use chronik_admin_types::v1::{Event, EventKind};
-use chronik_common::CommandLine;
+use chronik_util::CommandLine;
 use jiff::Timestamp;
 use ratatui::text::Line;
 

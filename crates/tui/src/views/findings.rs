@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{Finding, Severity};
-use chronik_common::CommandLine;
-use chronik_common::admin::OperationView;
+use chronik_util::CommandLine;
 use ratatui::style::Style;
 use ratatui::text::Line;
 

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use chronik_admin_types::v1::GroupSummary;
-use chronik_common::CommandLine;
-use chronik_common::admin::units::{grouped, seconds_between};
+use chronik_util::CommandLine;
+use chronik_util::units::{grouped, seconds_between};
 use ratatui::text::Line;
 
 use super::nodes::roughly;

@@ -19,7 +19,7 @@ use std::borrow::Cow;
 use std::cmp::Ordering;
 
 use chronik_admin_types::v1::PartitionState;
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 use serde::{Deserialize, Serialize};
@@ -297,11 +297,11 @@ fn state_badness(state: PartitionState) -> f64 {
 }
 
 pub(crate) fn bytes(value: Option<u64>) -> Line<'static> {
-    known(value.map(chronik_common::admin::human_bytes))
+    known(value.map(chronik_util::units::bytes))
 }
 
 pub(crate) fn rate(value: Option<f64>) -> Line<'static> {
-    known(value.map(|value| format!("{}/s", chronik_common::admin::human_bytes(value.max(0.0) as u64))))
+    known(value.map(|value| format!("{}/s", chronik_util::units::bytes(value.max(0.0) as u64))))
 }
 
 /// Renders a rate in at most nine columns, such as `45 KiB/s`.
@@ -310,5 +310,5 @@ pub(crate) fn short_rate(value: Option<f64>) -> Line<'static> {
 }
 
 pub(crate) fn count(value: Option<u64>) -> Line<'static> {
-    known(value.map(chronik_common::admin::units::grouped))
+    known(value.map(chronik_util::units::grouped))
 }

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::NodeView;
-use chronik_common::admin::NodeState;
-use chronik_common::admin::units::grouped;
+use chronik_util::units::grouped;
 use ratatui::text::{Line, Span};
 
 use super::behind::lacks;

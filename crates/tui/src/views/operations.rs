@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use chronik_common::admin::{OperationKind, OperationState, OperationView, human_bytes, human_duration};
+use chronik_admin_types::{OperationKind, OperationState, OperationView};
+use chronik_util::units;
 use ratatui::text::{Line, Span};
 
 use super::{Column, Order, Rows, column, ink, known, marked, number, styled, wide};
@@ -38,10 +39,11 @@ pub(crate) fn title(operation: &OperationView) -> String {
 
 /// Returns the title of an operation, and how far it has come.
 pub(crate) fn sentence(operation: &OperationView) -> String {
-    let left = operation.eta_seconds.map_or(String::new(), |left| format!(", {} left", human_duration(left)));
+    let left =
+        operation.eta_seconds.map_or(String::new(), |left| format!(", {} left", units::duration(left)));
     let bytes = match operation.bytes_total {
         0 => String::new(),
-        total => format!(", {} of {}", human_bytes(operation.bytes_done), human_bytes(total)),
+        total => format!(", {} of {}", units::bytes(operation.bytes_done), units::bytes(total)),
     };
     format!("{}, {} %{bytes}{left}", title(operation), operation.percent)
 }
@@ -108,7 +110,7 @@ impl Rows for Operations {
                 let [full, rest] = meter(f64::from(operation.percent) / 100.0, 9, ACCENT);
                 vec![full, rest, Span::raw(format!(" {:>3} %", operation.percent))].into()
             }
-            (4, _) => known(operation.eta_seconds.map(human_duration)),
+            (4, _) => known(operation.eta_seconds.map(units::duration)),
             (5, Some(block)) => marked("!", WARNING, format!("{}: {}", block.object, block.reason)),
             (5, None) => ink(&operation.message),
             _ => known(operation.operation_id),

@@ -1,6 +1,6 @@
 //! Estimates the time to catch up: the lag, divided by the rate at which it shrank in the last half minute.
 
-use chronik_common::admin::units::{duration, grouped};
+use chronik_util::units::{duration, grouped};
 use ratatui::text::{Line, Span};
 
 use super::nodes::roughly;
@@ -51,7 +51,7 @@ impl Pace {
 
     /// Returns the pace of a lag in bytes.
     pub fn bytes(lacks: f64, slope: Option<f64>) -> Self {
-        Self::of(lacks, slope, |slope| chronik_common::admin::human_bytes(slope as u64))
+        Self::of(lacks, slope, |slope| chronik_util::units::bytes(slope as u64))
     }
 
     /// Renders the pace for a cell.

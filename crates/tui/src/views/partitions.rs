@@ -3,8 +3,7 @@
 use std::borrow::Cow;
 
 use chronik_admin_types::v1::PartitionView;
-use chronik_common::CommandLine;
-use chronik_common::admin::human_bytes;
+use chronik_util::{CommandLine, units};
 use ratatui::text::{Line, Span};
 
 use super::pace::Pace;
@@ -171,7 +170,7 @@ fn behind(data: Data<'_>, view: &PartitionView) -> Line<'static> {
     if lacks > 0 {
         spans.extend(meter(lacks as f64 / worst as f64, METER, WARNING));
     }
-    spans.push(Span::raw(format!(" {:>10}", human_bytes(lacks))));
+    spans.push(Span::raw(format!(" {:>10}", units::bytes(lacks))));
     spans.into()
 }
 

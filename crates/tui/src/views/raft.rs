@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use chronik_admin_types::v1::{Follower, RaftView};
-use chronik_common::CommandLine;
-use chronik_common::admin::units::grouped;
+use chronik_util::CommandLine;
+use chronik_util::units::grouped;
 use ratatui::text::{Line, Span};
 
 use super::{Column, Order, Rows, count, ink, known, names, nodes, number, wide};

@@ -1,6 +1,6 @@
 //! The topics, each with its partitions as cells.
 
-use chronik_common::CommandLine;
+use chronik_util::CommandLine;
 use std::borrow::Cow;
 
 use ratatui::text::{Line, Span};

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use chronik_acl::Permission;
-use chronik_common::CommandLine;
-use chronik_common::admin::units::grouped;
+use chronik_util::CommandLine;
+use chronik_util::units::grouped;
 use ratatui::text::Line;
 
 use super::{Column, Order, Rows, column, ink, known, names, styled, wide};

@@ -19,8 +19,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use chronik_broker::last_lines::{LastLines, SECRET};
-use chronik_common::config::{LogFormat, LogLevel, LogLevels, NodeConfig, settings};
-use chronik_common::screen::visible;
+use chronik_config::{LogFormat, LogLevel, LogLevels, NodeConfig, settings};
+use chronik_util::screen::visible;
 use rustix::fs::{FileType, Mode, fchmod, fstat};
 use tokio::sync::watch;
 use tracing::{Level, Metadata, Subscriber, error, warn};

@@ -13,9 +13,7 @@ use std::time::Duration;
 
 use chronik_broker::{Host, IS_OPTIMISED, MarkAction, Resources, SnapshotUse, StartError};
 use chronik_common::admin::command::ClusterCommand;
-use chronik_common::config::{
-    CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings,
-};
+use chronik_config::{CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings};
 use chronik_util::blocking;
 use chronik_util::retry::Backoff;
 use clap::{Args, Parser, Subcommand};
@@ -312,7 +310,7 @@ async fn serve(config: NodeConfig) -> ExitCode {
             return ExitCode::FAILURE;
         }
     }
-    chronik_common::clock::become_node();
+    chronik_util::clock::become_node();
     let start = async { chronik_broker::start(config.clone(), Host::real(threads)?, last_lines).await };
     let running = match start.await {
         Ok(running) => running,

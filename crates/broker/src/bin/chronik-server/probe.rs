@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use chronik_admin_types::v1::READINESS;
-use chronik_common::config::{ALL_INTERFACES, NodeConfig, settings};
+use chronik_config::{ALL_INTERFACES, NodeConfig, settings};
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_RESPONSE_BYTES: u64 = 16 << 10;

@@ -5,13 +5,12 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_admin_types::ErrorCode::{NoToken, ProviderUnavailable, TooManyFailures};
+use chronik_config::ApiKey;
 use chronik_login::{Login, LoginError};
 use chronik_util::text_file;
 use reqwest::RequestBuilder;
-
-use crate::admin::{API_KEY_HEADER, Problem};
-use crate::config::ApiKey;
 
 /// The title of a problem with which a node has rejected a request that had a token.
 pub(super) const TOKEN_REJECTED: &str = "Token rejected";

@@ -1,18 +1,22 @@
 //! Calls any operation by its [`Endpoint`], so that an operation needs no method of its own.
+//!
+//! If a read fails on every node for lack of a quorum, the client retries with `consistency=stale`.
+//! [`AdminClient::was_stale`] is true from then on, and the caller must warn that the result may be out of date.
 
+use std::fmt::Write;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::v1::{
-    ADD_NODE, DRAIN_NODE, Endpoint, HttpMethod, MOVE_REPLICAS, REBALANCE, REMOVE_NODE, REPLACE_NODE,
-    UNDRAIN_NODE, VERIFY_LINK,
+    ADD_NODE, DRAIN_NODE, Endpoint, HEALTH_REPORT, HealthReport, HttpMethod, MOVE_REPLICAS, REBALANCE,
+    REMOVE_NODE, REPLACE_NODE, UNDRAIN_NODE, VERIFY_LINK,
 };
 use reqwest::Method;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde_json::{Map, Value};
 
-use super::v1::{Query, escaped, with_query};
 use super::{AdminClient, AdminError, REQUEST_TIMEOUT};
 
 /// How long a node may take for a slow change.
@@ -28,6 +32,9 @@ const IDEMPOTENT_PATHS: [&str; 8] = [
     UNDRAIN_NODE.declaration.path,
     VERIFY_LINK.declaration.path,
 ];
+
+/// Query parameters: names and values, in order.
+pub type Query<'q> = [(&'q str, String)];
 
 /// An endpoint with its parameters filled in.
 pub(super) struct Target {
@@ -69,7 +76,8 @@ impl AdminClient {
         self.send_with_query(endpoint, names, &[], request).await
     }
 
-    pub(crate) async fn send_with_query<Q: Serialize + Sync, R: DeserializeOwned, const N: usize>(
+    /// Sends a change that has query parameters.
+    pub async fn send_with_query<Q: Serialize + Sync, R: DeserializeOwned, const N: usize>(
         &self,
         endpoint: &Endpoint<Q, R, N>,
         names: [&str; N],
@@ -77,6 +85,20 @@ impl AdminClient {
         request: &Q,
     ) -> Result<R, AdminError> {
         self.change(&Target::new(endpoint, names, query), request).await
+    }
+
+    /// Sends a change that needs a scan of the archive, and repeats it while a node is scanning.
+    pub async fn send_until_complete<Q: Serialize + Sync, R: DeserializeOwned>(
+        &self,
+        endpoint: &Endpoint<Q, R, 0>,
+        request: &Q,
+    ) -> Result<R, AdminError> {
+        loop {
+            match self.send(endpoint, [], request).await {
+                Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
+                response => return response,
+            }
+        }
     }
 
     /// Sends a read. If no node has a quorum, the response is [stale](Self::was_stale).
@@ -98,13 +120,38 @@ impl AdminClient {
     }
 
     /// Sends a read, and does not fall back to a stale response.
-    pub(crate) async fn fetch_current<R: DeserializeOwned, const N: usize>(
+    pub async fn fetch_current<R: DeserializeOwned, const N: usize>(
         &self,
         endpoint: &Endpoint<(), R, N>,
         names: [&str; N],
         query: &Query<'_>,
     ) -> Result<R, AdminError> {
         self.question(&Target::new(endpoint, names, query)).await
+    }
+
+    /// Like [`Self::fetch_current`], but keeps every field of the response, also those of a later version.
+    pub async fn fetch_json<R, const N: usize>(
+        &self,
+        endpoint: &Endpoint<(), R, N>,
+        names: [&str; N],
+    ) -> Result<Map<String, Value>, AdminError> {
+        self.question(&Target::new(endpoint, names, &[])).await
+    }
+
+    /// Returns the health of the cluster, and the reasons for it. Needs no quorum. If no node serves, returns the
+    /// diagnosis of one that is starting.
+    pub async fn health_report(&self) -> Result<HealthReport, AdminError> {
+        match self.fetch_current(&HEALTH_REPORT, [], &[]).await {
+            Err(error) if error.is_starting() => {
+                self.fetch_current(&HEALTH_REPORT, [], &[("consistency", "stale".to_owned())]).await
+            }
+            response => response,
+        }
+    }
+
+    /// Whether any response so far came from a node without a quorum.
+    pub fn was_stale(&self) -> bool {
+        self.stale.load(Ordering::Relaxed)
     }
 }
 
@@ -123,6 +170,27 @@ pub(super) fn path<Q, R, const N: usize>(endpoint: &Endpoint<Q, R, N>, names: [&
     segments.join("/") + &query
 }
 
+pub(super) fn with_query(path: &str, query: &Query<'_>) -> String {
+    let pairs: Vec<_> = query.iter().map(|(name, value)| format!("{name}={}", escaped(value))).collect();
+    let joint = if path.contains('?') { '&' } else { '?' };
+    if pairs.is_empty() { path.to_owned() } else { format!("{path}{joint}{}", pairs.join("&")) }
+}
+
+/// Escapes a text for one segment of a path or one value of a query. A segment of nothing but dots would be taken for a
+/// directory, so its dots are escaped too.
+pub(super) fn escaped(text: &str) -> String {
+    let dots = text.chars().all(|c| c == '.');
+    text.bytes().fold(String::new(), |mut out, byte| {
+        if byte.is_ascii_alphanumeric() || b"-_~".contains(&byte) || (byte == b'.' && !dots) {
+            out.push(char::from(byte));
+        } else {
+            // Writing to a String cannot fail.
+            let _ = write!(out, "%{byte:02X}");
+        }
+        out
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -135,5 +203,13 @@ mod tests {
         for name in ["", ".", ".."] {
             assert_eq!(path(&COPY_OFFSETS, [name]), format!("admin/v1/groups/-/copy-offsets?name={name}"));
         }
+    }
+
+    #[test]
+    fn names_stay_in_their_segment_and_values_in_their_place() {
+        assert_eq!(escaped("orders.v1_x-y"), "orders.v1_x-y");
+        assert_eq!(escaped("a/b?c#d é"), "a%2Fb%3Fc%23d%20%C3%A9");
+        assert_eq!(escaped(".."), "%2E%2E");
+        assert_eq!(with_query("p", &[("a", "1&2".into()), ("b", "x".into())]), "p?a=1%262&b=x");
     }
 }

@@ -1,7 +1,7 @@
 //! The errors of the admin client.
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
-use crate::admin::Problem;
+use chronik_admin_types::Problem;
 use chronik_admin_types::ErrorCode::{AclDenied, NoLeader, Starting, UnboundKeyRequired};
 
 /// A failed attempt to reach one node.

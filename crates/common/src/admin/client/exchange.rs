@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use chronik_admin_types::{Health, Problem};
 use chronik_admin_types::ErrorCode::ProxyLimit;
 use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
@@ -10,7 +11,6 @@ use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
 use super::transport::failure;
-use crate::admin::{Health, Problem};
 
 /// How long a node may take for a whole response.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);

@@ -7,36 +7,27 @@
 //! It must never apply a change twice. A read may be retried on the next node for any reason; a change only
 //! under the rules of [`AdminClient::change`].
 
-mod connections;
 mod credential;
 mod dry_run;
 mod endpoint;
-mod erasure;
 mod error;
 mod exchange;
-mod link;
 mod records;
-mod replacement;
 mod rounds;
-mod settings;
-mod share;
 mod sse;
-mod steering;
 mod stream;
 mod tls;
 mod transport;
 mod undo;
 mod url;
-mod v1;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use chronik_admin_types::ErrorCode::{self, KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
-use chronik_admin_types::v1::{
-    ADD_NODE, BOUND_HEADER, CANCEL_OPERATION, DESCRIBE_OPERATION, DESTRUCTIVE_HEADER, Hazards,
-    LIST_OPERATIONS, MEMBERS, NODE_HEALTH, REBALANCE, REMOVE_NODE, STATUS, STORAGE, UNDO_HEADER,
-};
+use chronik_admin_types::{ErrorCode, Problem};
+use chronik_admin_types::ErrorCode::{KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
+use chronik_admin_types::v1::{BOUND_HEADER, DESTRUCTIVE_HEADER, Hazards, UNDO_HEADER};
+use chronik_config::ApiKey;
 use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -46,25 +37,15 @@ use self::endpoint::Target;
 use self::exchange::{Reply, exchange};
 use self::rounds::Rounds;
 use self::transport::Transport;
-use crate::admin::Problem;
-use crate::admin::StorageReport;
-use crate::admin::{
-    AddNodeAnswer, AddNodeRequest, CancelRequest, OperationView, Operations, RebalanceRequest,
-    RemoveNodeRequest,
-};
-use crate::admin::{Health, Members, Status};
-use crate::config::ApiKey;
 
 pub(super) use credential::{Credential, Token};
-pub use dry_run::Proposal;
+pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
 pub use exchange::REQUEST_TIMEOUT;
 pub(crate) use exchange::innermost;
-pub(crate) use settings::too_old_for;
 pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;
 pub use url::AdminUrl;
-pub use v1::{NodeBundle, Query};
 
 /// Problem codes with which a node says that it has changed nothing, so that the change may be sent again: to another
 /// node, or to the same one later.
@@ -92,8 +73,8 @@ pub struct AdminClient {
 }
 
 impl AdminClient {
-    /// Creates a client that asks these nodes in this order. Without a key the nodes answer only
-    /// [`AdminClient::health`].
+    /// Creates a client that asks these nodes in this order. Without a key the nodes respond only to
+    /// probes.
     ///
     /// # Errors
     /// If the HTTP client cannot be built; the text says why.
@@ -134,63 +115,9 @@ impl AdminClient {
     pub fn cluster(&self) -> String {
         let url = self.in_order().next().map(|(_, url)| url.to_string()).unwrap_or_default();
         match &self.context {
-            Some(name) => format!("context \"{}\" at {url}", crate::screen::visible(name)),
+            Some(name) => format!("context \"{}\" at {url}", chronik_util::screen::visible(name)),
             None => url,
         }
-    }
-
-    /// The state of the cluster.
-    pub async fn status(&self) -> Result<Status, AdminError> {
-        self.fetch_current(&STATUS, [], &[]).await
-    }
-
-    /// The members of the metadata group.
-    pub async fn members(&self) -> Result<Members, AdminError> {
-        self.fetch_current(&MEMBERS, [], &[]).await
-    }
-
-    /// Whether the first node that responds is healthy.
-    pub async fn health(&self) -> Result<Health, AdminError> {
-        self.fetch_current(&NODE_HEALTH, [], &[]).await
-    }
-
-    /// The running operation and the newest finished ones.
-    pub async fn operations(&self) -> Result<Operations, AdminError> {
-        self.fetch_current(&LIST_OPERATIONS, [], &[]).await
-    }
-
-    /// One operation, with its plan.
-    pub async fn operation(&self, id: u64) -> Result<OperationView, AdminError> {
-        self.fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[]).await
-    }
-
-    /// What the WAL of the first node that responds holds.
-    pub async fn storage(&self) -> Result<StorageReport, AdminError> {
-        self.fetch_current(&STORAGE, [], &[]).await
-    }
-
-    /// Invites a node.
-    pub async fn add_node(&self, request: &AddNodeRequest) -> Result<AddNodeAnswer, AdminError> {
-        self.send(&ADD_NODE, [], request).await
-    }
-
-    /// Starts the removal of a node, or only plans it.
-    pub async fn remove_node(&self, request: &RemoveNodeRequest) -> Result<OperationView, AdminError> {
-        self.send(&REMOVE_NODE, [], request).await
-    }
-
-    /// Starts a rebalance, or only plans it.
-    pub async fn rebalance(&self, request: &RebalanceRequest) -> Result<OperationView, AdminError> {
-        self.send(&REBALANCE, [], request).await
-    }
-
-    /// Ends an operation where it is.
-    pub async fn cancel_operation(
-        &self,
-        id: u64,
-        request: &CancelRequest,
-    ) -> Result<OperationView, AdminError> {
-        self.send(&CANCEL_OPERATION, [&id.to_string()], request).await
     }
 
     /// Tries one node after another until one responds. If none succeeds, an error that a node returned is

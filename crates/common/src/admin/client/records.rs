@@ -1,13 +1,13 @@
-//! The calls that read and write records.
+//! The calls that read and write records. They have their own timeouts, and their own rules for trying the next node.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     Endpoint, NEW_PRODUCER, ProducerInfo, ProducerRequest, READ_RECORDS, RECORD_OFFSETS, ReadRecordsRequest,
     RecordOffsets, RecordOffsetsRequest, RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
 };
+use chronik_admin_types::ErrorCode::NotFound;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -67,7 +67,7 @@ impl AdminClient {
         self.records_call(&WRITE_RECORDS, topic, request, RECORDS_TIMEOUT, Retry::IfNotExecuted).await
     }
 
-    /// Tries one node after another. A node of an earlier version, which lacks the route, is skipped.
+    /// Tries one node after another.
     async fn records_call<Q: Serialize + Sync, T: DeserializeOwned>(
         &self,
         endpoint: &Endpoint<Q, T>,
@@ -80,7 +80,7 @@ impl AdminClient {
         let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
         let mut rounds = Rounds::new();
         loop {
-            let (mut unreachable, mut refused, mut outdated) = (Vec::new(), None, None);
+            let (mut unreachable, mut refused) = (Vec::new(), None);
             for (index, url) in self.in_order() {
                 let uncertain = match self.request(url, &path, request, &mut rounds).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
@@ -90,12 +90,6 @@ impl AdminClient {
                     }
                     Reply::Lost(attempt) | Reply::GatewayError(attempt) if retry == Retry::Always => {
                         unreachable.push(attempt);
-                        continue;
-                    }
-                    Reply::Problem { url, mut problem } if problem.code == NotFound => {
-                        problem.detail = "this node's version cannot read or write records".into();
-                        problem.hint = "upgrade it, or use another node".into();
-                        outdated = outdated.or(Some(AdminError::Refused { url, problem }));
                         continue;
                     }
                     Reply::Problem { url, problem } if problem.status < 500 => {
@@ -120,7 +114,7 @@ impl AdminClient {
             }
             // The caller of a write has its own timeout.
             if !(retry == Retry::Always && rounds.pause_before_next().await) {
-                return Err(refused.or(outdated).unwrap_or(AdminError::Unreachable(unreachable)));
+                return Err(refused.unwrap_or(AdminError::Unreachable(unreachable)));
             }
         }
     }

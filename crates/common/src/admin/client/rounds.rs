@@ -51,8 +51,9 @@ impl Rounds {
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::Problem;
+
     use super::*;
-    use crate::admin::Problem;
     use crate::admin::client::Attempt;
 
     #[tokio::test]

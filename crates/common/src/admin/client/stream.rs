@@ -61,7 +61,7 @@ pub enum WatchItem {
 pub enum DashboardItem {
     /// An item that [`AdminClient::watch`] has too.
     Watch(WatchItem),
-    /// The last day, in coarser steps. It follows [`WatchItem::Past`]; older nodes do not send it.
+    /// The last day, in coarser steps. It follows [`WatchItem::Past`].
     Day(Box<Past>),
 }
 

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
+use chronik_tls::pem;
 use reqwest::ClientBuilder;
 use rustls::ClientConfig;
-
-use crate::pem;
 
 /// Certificate files for nodes that use TLS. Plain HTTP needs none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,21 +1,10 @@
-//! The call that trims a topic, and the ids with which changes can be undone.
-
-use chronik_admin_types::v1::{TRIM_TOPIC, TrimTopicAnswer, TrimTopicRequest};
+//! The ids with which changes can be undone.
 
 use std::sync::PoisonError;
 
-use super::{AdminClient, AdminError};
+use super::AdminClient;
 
 impl AdminClient {
-    /// Deletes the oldest records of a topic.
-    pub async fn trim_topic(
-        &self,
-        topic: &str,
-        request: &TrimTopicRequest,
-    ) -> Result<TrimTopicAnswer, AdminError> {
-        self.send(&TRIM_TOPIC, [topic], request).await
-    }
-
     /// The audit ids of this client's last change that can be undone. Empty if there was none, or if that change
     /// has too many entries to list.
     pub fn undoable(&self) -> Vec<String> {

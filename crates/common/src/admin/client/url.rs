@@ -3,10 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use chronik_util::may_use_proxy;
+use chronik_util::{HostPort, may_use_proxy};
 use reqwest::Url;
-
-use crate::HostPort;
 
 /// The address of an admin API: `http://host:port`, or `https://host:port` if the API uses TLS.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,10 +1,11 @@
 //! `add-node`: invites a node that has not started yet.
 
+use chronik_admin_types::AddNodeRequest;
+use chronik_admin_types::v1::ADD_NODE;
+use chronik_util::HostPort;
 use clap::Args;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, node_id, present};
-use crate::HostPort;
-use crate::admin::AddNodeRequest;
 use crate::admin::render::render_added;
 
 /// The arguments of `add-node`.
@@ -55,7 +56,7 @@ impl AddNodeArgs {
     }
 
     pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let response = session.client(&self.common)?.add_node(&self.request()).await?;
+        let response = session.client(&self.common)?.send(&ADD_NODE, [], &self.request()).await?;
         let text = present(
             self.common.output,
             "NodeAdded",

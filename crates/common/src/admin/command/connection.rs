@@ -3,15 +3,14 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use chronik_admin_types::ADMIN_KEY_FILE;
+use chronik_config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, load};
 use chronik_login::Login;
-use chronik_util::text_file;
+use chronik_util::{CommandLine, text_file};
 use clap::{Args, ValueEnum};
 
 use super::CommandError;
-use crate::CommandLine;
-use crate::admin::ADMIN_KEY_FILE;
 use crate::admin::client::{AdminClient, AdminUrl, ClientTls, Credential, Token};
-use crate::config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, load};
 
 /// The settings that locate a standalone node.
 const ADDRESS_SETTINGS: [&str; 5] =

@@ -7,8 +7,9 @@ use std::pin::Pin;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use chronik_util::screen::{visible, visible_lines};
+
 use super::{Output, Suggestions};
-use crate::screen::{visible, visible_lines};
 
 /// How many columns a progress line may take: one less than the narrowest terminal in use, because a line that wraps
 /// cannot be rewritten.

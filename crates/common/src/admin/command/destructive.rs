@@ -3,22 +3,16 @@
 //! Must never: omit the cluster; send a change whose dry run has failed; write to standard error before an error that
 //! a script parses.
 
+use chronik_admin_types::OperationView;
+use chronik_util::screen::{visible, width};
+
 use super::{CommandError, Console};
-use crate::admin::OperationView;
 use crate::admin::client::{AdminClient, AdminError};
 use crate::admin::render::render_preview;
-use crate::screen::{visible, width};
 
 /// The line by which a destructive command names its cluster.
 pub fn cluster_line(client: &AdminClient) -> String {
     format!("Cluster: {}", client.cluster())
-}
-
-/// The warning for a script that has made a destructive change without `--yes`.
-#[deprecated(note = "a script needs `--yes` for a destructive change; use `needs_yes`")]
-pub fn unconfirmed_warning(client: &AdminClient, preview: &str) -> String {
-    let head = "warning: a destructive change was made without --yes.";
-    format!("{head}\n{}\nIts preview:\n{}", cluster_line(client), preview.trim_end())
 }
 
 /// The error for a script that has not confirmed a change.

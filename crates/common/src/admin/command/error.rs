@@ -1,14 +1,13 @@
 //! Why a command could not do what it was asked.
 
-use chronik_admin_types::ErrorCode;
+use chronik_admin_types::{ErrorCode, Problem};
+use chronik_config::ConfigError;
+use chronik_util::screen::{visible, visible_lines};
 use serde::Serialize;
 
 use super::present::structured;
 use super::{Output, Suggestions};
-use crate::admin::Problem;
 use crate::admin::client::AdminError;
-use crate::config::ConfigError;
-use crate::screen::{visible, visible_lines};
 
 /// Why a command could not do what it was asked.
 #[derive(Debug, thiserror::Error)]

@@ -3,16 +3,16 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::{OperationState, OperationView};
+use chronik_util::CommandLine;
 use chronik_util::input::seconds;
 use clap::Args;
 use serde::Serialize;
 
 use super::wait::{Waited, wait};
 use super::{CommandError, CommonArgs, Output, Report, Session, present};
-use crate::CommandLine;
 use crate::admin::client::AdminClient;
 use crate::admin::render::{render_operation, render_plan_within};
-use crate::admin::{OperationState, OperationView};
 
 /// The exit code of an operation that failed or was cancelled.
 const NOT_DONE: u8 = 1;

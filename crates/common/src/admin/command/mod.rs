@@ -23,17 +23,15 @@ use std::io::{self, Write};
 use std::pin::Pin;
 use std::process::ExitCode;
 
-use crate::CommandLine;
 use crate::admin::client::AdminClient;
-use crate::config::{Environment, NODE_IDS};
+use chronik_config::{Environment, NODE_IDS};
+use chronik_util::CommandLine;
 use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
 
 pub use add_node::AddNodeArgs;
 pub use connection::{CommonArgs, Output, require_settings};
 pub use console::{Console, Terminal};
-#[expect(deprecated, reason = "it is released")]
-pub use destructive::unconfirmed_warning;
 pub use destructive::{agree, cluster_line, needs_yes, start_moves};
 pub use error::CommandError;
 pub use follow::{FollowArgs, conclude};

@@ -1,13 +1,14 @@
 //! `operation`: lists, shows, awaits and cancels operations of the cluster.
 
+use chronik_admin_types::CancelRequest;
+use chronik_admin_types::v1::{CANCEL_OPERATION, DESCRIBE_OPERATION, LIST_OPERATIONS};
 use chronik_util::input::seconds;
+use chronik_util::now_ms;
 use clap::{Args, Subcommand};
 
 use super::follow::{show, watch};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
-use crate::admin::CancelRequest;
 use crate::admin::render::{render_operation, render_operations};
-use crate::now_ms;
 
 /// What `operation list` says if there is nothing to list.
 const NOTHING_MOVES: &str = "There are no operations. To see what a rebalance would move";
@@ -100,7 +101,7 @@ impl OperationCommand {
 
 impl ListArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let operations = session.client(&self.common)?.operations().await?;
+        let operations = session.client(&self.common)?.fetch_current(&LIST_OPERATIONS, [], &[]).await?;
         let text = present(
             self.common.output,
             "Operations",
@@ -117,7 +118,10 @@ impl ListArgs {
 
 impl ShowArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let view = session.client(&self.common)?.operation(self.id).await?;
+        let view = session
+            .client(&self.common)?
+            .fetch_current(&DESCRIBE_OPERATION, [&self.id.to_string()], &[])
+            .await?;
         Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
     }
 }
@@ -125,7 +129,7 @@ impl ShowArgs {
 impl WatchArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
         let client = session.client(&self.common)?;
-        let view = client.operation(self.id).await?;
+        let view = client.fetch_current(&DESCRIBE_OPERATION, [&self.id.to_string()], &[]).await?;
         watch(view, &client, self.timeout, &self.common, session).await
     }
 }
@@ -133,8 +137,13 @@ impl WatchArgs {
 impl CancelArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
         let client = session.client(&self.common)?;
-        let view =
-            client.cancel_operation(self.id, &CancelRequest { dry_run: false, reason: self.reason }).await?;
+        let view = client
+            .send(
+                &CANCEL_OPERATION,
+                [&self.id.to_string()],
+                &CancelRequest { dry_run: false, reason: self.reason },
+            )
+            .await?;
         Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
     }
 }

@@ -1,11 +1,11 @@
 //! One response in the requested output format. JSON and YAML are one object in an envelope: its
 //! fields are the contract, all other text is not.
 
+use chronik_admin_types::Envelope;
+use chronik_util::screen::{visible, visible_lines, width};
 use serde::Serialize;
 
 use super::{CommandError, Output};
-use crate::admin::Envelope;
-use crate::screen::{visible, visible_lines, width};
 
 /// Renders a response as text that ends with a newline. `table` gets the width of the terminal, or `None` if
 /// the width is not limited; `names` returns what `-o name` prints.

@@ -1,10 +1,12 @@
 //! `rebalance`: spreads replicas and leaders evenly.
 
+use chronik_admin_types::RebalanceRequest;
+use chronik_admin_types::v1::REBALANCE;
 use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, start_moves};
-use crate::admin::{AdminClient, RebalanceRequest};
+use crate::admin::AdminClient;
 
 /// The arguments of `rebalance`.
 #[derive(Debug, Clone, Default, Args)]
@@ -54,7 +56,7 @@ impl RebalanceArgs {
                 dry_run,
                 reason: self.follow.reason.clone(),
             };
-            client.rebalance(&request).await
+            client.send(&REBALANCE, [], &request).await
         };
         let view = match self.replication_factor {
             Some(factor) if !self.follow.dry_run => {

@@ -1,10 +1,12 @@
 //! `remove-node`: moves everything off a node and takes it out of the cluster.
 
+use chronik_admin_types::RemoveNodeRequest;
+use chronik_admin_types::v1::REMOVE_NODE;
 use clap::Args;
 
 use super::follow::{FollowArgs, conclude};
 use super::{CommandError, CommonArgs, Console, HELP_END, Report, Session, cluster_line, node_id};
-use crate::admin::{AdminClient, RemoveNodeRequest};
+use crate::admin::AdminClient;
 
 /// The arguments of `remove-node`.
 #[derive(Debug, Clone, Args)]
@@ -47,7 +49,7 @@ impl RemoveNodeArgs {
             dry_run: self.follow.dry_run,
             reason: self.follow.reason.clone(),
         };
-        let view = client.remove_node(&request).await?;
+        let view = client.send(&REMOVE_NODE, [], &request).await?;
         if !prompts && !self.follow.dry_run {
             session.console.note(&cluster_line(client));
         }

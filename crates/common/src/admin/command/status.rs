@@ -1,11 +1,11 @@
 //! `status`: the whole cluster.
 
-use chronik_admin_types::v1::{FAULT_TOLERANCE, FaultTolerance};
+use chronik_admin_types::Status;
+use chronik_admin_types::v1::{FAULT_TOLERANCE, FaultTolerance, LIST_PARTITIONS, STATUS};
 use clap::Args;
 use serde::Serialize;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
-use crate::admin::Status;
 use crate::admin::render::{is_behind, problems, render_status_with};
 
 /// The exit code for a cluster that is unhealthy.
@@ -32,10 +32,12 @@ struct ClusterStatus<'a> {
 impl StatusArgs {
     pub(super) async fn run(&self, session: &Session<'_>) -> Result<Report, CommandError> {
         let client = session.client(&self.common)?;
-        let status = client.status().await?;
+        let status = client.fetch_current(&STATUS, [], &[]).await?;
         let lagging = if is_behind(&status) && self.common.output.is_for_people() {
             let worst = [("state", "under_replicated,under_min_isr"), ("sort", "lag")];
-            let worst = client.partitions(&worst.map(|(name, value)| (name, value.to_owned()))).await;
+            let worst = client
+                .fetch(&LIST_PARTITIONS, [], &worst.map(|(name, value)| (name, value.to_owned())))
+                .await;
             worst.map(|worst| worst.partitions).unwrap_or_default()
         } else {
             Vec::new()

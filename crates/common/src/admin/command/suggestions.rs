@@ -6,10 +6,10 @@
 
 use std::sync::Arc;
 
+use chronik_util::CommandLine;
 use clap::{ArgAction, Command};
 
 use super::CHRONIKCTL;
-use crate::CommandLine;
 
 /// The commands that call no cluster.
 const LOCAL: [&str; 6] = ["assess", "cert", "completions", "context", "demo", "version"];

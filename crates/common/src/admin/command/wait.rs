@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use chronik_admin_types::v1::DESCRIBE_OPERATION;
+use chronik_admin_types::{OperationState, OperationView};
 use tokio::time::sleep;
 
 use super::{CommandError, Console};
 use crate::admin::client::{AdminClient, AdminError};
 use crate::admin::render::progress_line;
-use crate::admin::{OperationState, OperationView};
 
 /// The pause between two requests for the operation's state.
 const POLL: Duration = Duration::from_millis(500);
@@ -72,7 +73,7 @@ async fn look_again(
     let mut has_warned = false;
     loop {
         sleep(POLL).await;
-        match client.operation(id).await {
+        match client.fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[]).await {
             Err(error) if error.is_passing() && started.elapsed() < PATIENCE => {
                 if !has_warned {
                     console.note(&format!("Operation {id}: no response, retrying: {error}"));

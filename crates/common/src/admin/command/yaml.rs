@@ -2,9 +2,8 @@
 
 use std::fmt::Write;
 
+use chronik_util::screen::{visible, visible_lines};
 use serde::Serialize;
-
-use crate::screen::{visible, visible_lines};
 
 /// Writes a value as YAML. If any text needs an escape, all texts are in double quotes, the only style that has escapes.
 pub(super) fn to_yaml<T: Serialize>(value: &T) -> Result<String, String> {

@@ -3,8 +3,7 @@
 //! Must never decide whether a group is stuck: the nodes do, and report it as `stuck_on`.
 
 use chronik_admin_types::v1::{GroupInfo, GroupPartition};
-
-use super::units::{count, duration, seconds_between};
+use chronik_util::units::{count, duration, seconds_between};
 
 /// Returns the partition that a group is stuck on.
 pub fn stuck_partition(group: &GroupInfo) -> Option<&GroupPartition> {

@@ -1,11 +1,10 @@
 //! Renders replica lag.
 
 use chronik_admin_types::v1::{Follower, PartitionView};
+use chronik_util::screen::{line, paragraph};
+use chronik_util::units::{bytes, duration, entries};
 
 use std::cmp::Reverse;
-
-use super::units::{bytes, duration, entries};
-use crate::screen::{line, paragraph};
 
 /// How many replicas are listed at most.
 const SHOWN: usize = 20;

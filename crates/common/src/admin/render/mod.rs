@@ -11,10 +11,8 @@ mod share;
 mod status;
 pub mod table;
 
-use crate::admin::BlockedOn;
-use crate::screen::{line, paragraph};
-
-use super::units;
+use chronik_admin_types::BlockedOn;
+use chronik_util::screen::{line, paragraph};
 pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_plan_within, render_preview};
@@ -22,7 +20,6 @@ pub use progress::progress_line;
 pub use share::{explain_share, holder, in_flight};
 pub(crate) use status::render_status_with;
 pub use status::{is_behind, problems, render_status};
-pub use units::offset_range;
 
 /// Renders node ids as `1,2,3`.
 pub fn ids(ids: &[i32]) -> String {
@@ -46,5 +43,3 @@ fn blockers(out: &mut String, heading: &str, blocked_on: &[BlockedOn]) {
         out.push_str("  and possibly more\n");
     }
 }
-
-pub use units::{bytes as human_bytes, duration as human_duration};

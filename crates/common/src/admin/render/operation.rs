@@ -1,12 +1,13 @@
 //! Operations as text, one with everything or many as a table, and the response of `add-node`.
 
+use chronik_admin_types::{AddNodeAnswer, OperationKind, OperationView, Operations};
+use chronik_util::screen::{line, paragraph};
+use chronik_util::units::{bytes, duration, seconds_between};
+
 use super::blockers;
 use super::plan::moves;
 use super::progress::{is_known, name, state};
 use super::table::{Column, number, prose, render, text};
-use super::units::{bytes, duration, seconds_between};
-use crate::admin::{AddNodeAnswer, OperationKind, OperationView, Operations};
-use crate::screen::{line, paragraph};
 
 /// Renders the response to `add-node`.
 pub fn render_added(response: &AddNodeAnswer) -> String {

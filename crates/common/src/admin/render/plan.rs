@@ -1,11 +1,12 @@
 //! Planned moves as a table, and a dry run around it.
 
+use chronik_admin_types::{OperationView, PlannedMove};
+use chronik_util::screen::{hanging, line, paragraph};
+use chronik_util::units::{bytes, count};
+
 use super::operation::title;
 use super::table::{Column, number, prose, render, text};
-use super::units::{bytes, count};
 use super::{blockers, ids};
-use crate::admin::{OperationView, PlannedMove};
-use crate::screen::{hanging, line, paragraph};
 
 /// Renders the response to a dry run, as wide as its contents.
 pub fn render_plan(view: &OperationView) -> String {

@@ -1,7 +1,7 @@
 //! Renders the progress of an operation in one line.
 
-use super::units::{bytes, duration};
-use crate::admin::{OperationState, OperationView};
+use chronik_admin_types::{OperationState, OperationView};
+use chronik_util::units::{bytes, duration};
 
 /// `Operation 7: moving 42%, 5/12 partitions, 1.2 GiB/3.0 GiB, 2 min left`.
 ///

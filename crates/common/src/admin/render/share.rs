@@ -1,11 +1,11 @@
 //! Explains what holds up a share group. Names in the results are not escaped.
 
 use chronik_admin_types::v1::{GroupInfo, InFlightRecords, InFlightState, ShareDetail, SharePartition};
+use chronik_util::units::{count, duration, seconds_between};
 
 use std::collections::BTreeSet;
 
 use super::group::stuck_partition;
-use super::units::{count, duration, seconds_between};
 
 /// The most partitions, and the most errors, that are explained.
 const MAX_EXPLAINED: usize = 3;

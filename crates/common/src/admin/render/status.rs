@@ -4,15 +4,15 @@
 //! are.
 
 use chronik_admin_types::v1::{FaultTolerance, PartitionState, PartitionView};
+use chronik_admin_types::{NodeState, NodeStatus, PartitionStatus, Status};
+use chronik_util::screen::{line, paragraph};
+use chronik_util::units::count;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::ids;
 use super::lag::render_lag;
-use super::units::count;
-use crate::admin::{NodeState, NodeStatus, PartitionStatus, Status};
-use crate::screen::{line, paragraph};
 
 /// Renders the text of `chronikctl status`. `lagging` are partitions whose leaders reported how far their replicas are
 /// behind.

@@ -4,12 +4,12 @@
 //! terminal: the least important columns are left out, prose is wrapped, and long names are shortened where
 //! they agree. Must never: cut another cell, or any cell without a width.
 
+use chronik_util::screen::{broken, visible};
+use chronik_util::units::grouped;
 use comfy_table::{Cell, CellAlignment, Table, TableStyle};
 use unicode_width::UnicodeWidthStr;
 
 use super::names::shorten;
-use super::units::grouped;
-use crate::screen::{broken, visible};
 
 /// Blanks between two columns.
 const GAP: usize = 2;

@@ -1,6 +1,6 @@
 //! The client behind a load balancer that responds in place of a node.
 
-use chronik_admin_types::v1::WriteRecordsRequest;
+use chronik_admin_types::v1::{STATUS, WriteRecordsRequest};
 
 use super::*;
 
@@ -16,23 +16,25 @@ fn error_page(status: u16) -> Reply {
 async fn a_read_is_repeated() {
     let replies = vec![error_page(502), error_page(503), error_page(504), Reply::ok(&healthy())];
     let balancer = FakeNode::with(replies).await;
-    assert_eq!(client(&balancer).status().await.unwrap(), healthy());
+    assert_eq!(client(&balancer).fetch_current(&STATUS, [], &[]).await.unwrap(), healthy());
 }
 
 #[tokio::test]
 async fn the_next_address_is_tried_before_a_read_is_repeated() {
     let (balancer, node) = (FakeNode::responding(503, "").await, FakeNode::serving(&healthy()).await);
     let urls = [&balancer, &node].map(|it| it.url().parse::<AdminUrl>().unwrap());
-    assert_eq!(AdminClient::new(urls.to_vec(), None).unwrap().status().await.unwrap(), healthy());
+    assert_eq!(
+        AdminClient::new(urls.to_vec(), None).unwrap().fetch_current(&STATUS, [], &[]).await.unwrap(),
+        healthy()
+    );
     assert_eq!(balancer.request_count(), 1);
 }
 
 #[tokio::test]
 async fn the_json_of_a_balancer_is_not_taken_for_a_response() {
     let error = Reply::Respond(503, r#"{"message": "no healthy upstream"}"#.into());
-    let balancer = FakeNode::with(vec![error, Reply::ok(&1)]).await;
-    let endpoint = chronik_admin_types::v1::STATUS.with_types::<(), serde_json::Value>();
-    assert_eq!(client(&balancer).fetch(&endpoint, [], &[]).await.unwrap(), 1);
+    let balancer = FakeNode::with(vec![error, Reply::ok(&serde_json::json!({}))]).await;
+    assert!(client(&balancer).fetch_json(&STATUS, []).await.unwrap().is_empty());
 }
 
 #[tokio::test]

@@ -8,13 +8,15 @@ mod render;
 mod status;
 mod stream;
 
+use chronik_config::Environment;
+use chronik_util::VersionRange;
 use clap::Parser;
 
 use self::fake::{FakeConsole, FakeNode, Reply, closed_address};
 use super::command::{ClusterCommand, CommandError, Report, Session};
+use chronik_admin_types::*;
+
 use super::*;
-use crate::VersionRange;
-use crate::config::Environment;
 
 fn node(id: i32, host: &str) -> NodeStatus {
     let at = |port: &str| format!("{host}:{port}").parse().unwrap();

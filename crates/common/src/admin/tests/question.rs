@@ -1,5 +1,7 @@
 //! Whom the client asks, and what it makes of the answers.
 
+use chronik_admin_types::v1::{MEMBERS, NODE_HEALTH, STATUS, STORAGE};
+
 use super::*;
 
 #[test]
@@ -23,15 +25,15 @@ async fn an_unhealthy_nodes_health_is_a_valid_response() {
     let reasons = vec![Reason { code: "no_metadata_leader".into(), message: "x".into() }];
     let health = Health { healthy: false, node_id: 2, reasons };
     let node = FakeNode::responding(503, serde_json::to_string(&health).unwrap()).await;
-    assert_eq!(client(&[node.url()]).health().await.unwrap(), health);
+    assert_eq!(client(&[node.url()]).fetch_current(&NODE_HEALTH, [], &[]).await.unwrap(), health);
 }
 
 #[tokio::test]
 async fn the_node_that_responded_last_is_tried_first() {
     let (down, up) = (FakeNode::refusing(503, "starting").await, FakeNode::serving(&healthy()).await);
     let client = client(&[closed_address().await, down.url(), up.url()]);
-    client.status().await.unwrap();
-    client.status().await.unwrap();
+    client.fetch_current(&STATUS, [], &[]).await.unwrap();
+    client.fetch_current(&STATUS, [], &[]).await.unwrap();
     assert_eq!((down.request_count(), up.request_count()), (1, 2));
 }
 
@@ -40,8 +42,8 @@ async fn after_the_last_node_the_first_is_tried() {
     let first = FakeNode::with(vec![Reply::problem(503, "starting"), Reply::ok(&healthy())]).await;
     let second = FakeNode::with(vec![Reply::ok(&healthy()), Reply::HangUp]).await;
     let client = client(&[first.url(), second.url()]);
-    client.status().await.unwrap();
-    client.status().await.unwrap();
+    client.fetch_current(&STATUS, [], &[]).await.unwrap();
+    client.fetch_current(&STATUS, [], &[]).await.unwrap();
     assert_eq!((first.request_count(), second.request_count()), (2, 2));
 }
 
@@ -50,7 +52,7 @@ async fn after_the_last_node_the_first_is_tried() {
 async fn a_redirect_is_not_followed() {
     let elsewhere = FakeNode::serving(&healthy()).await;
     let node = FakeNode::with(vec![Reply::Redirect(format!("{}/admin/status", elsewhere.url()))]).await;
-    client(&[node.url()]).status().await.unwrap_err();
+    client(&[node.url()]).fetch_current(&STATUS, [], &[]).await.unwrap_err();
     assert_eq!((node.request_count(), elsewhere.request_count()), (1, 0));
 }
 
@@ -70,21 +72,21 @@ async fn each_question_has_its_route() {
         }],
     };
     let node = FakeNode::serving(&report).await;
-    assert_eq!(client(&[node.url()]).storage().await.unwrap(), report);
+    assert_eq!(client(&[node.url()]).fetch_current(&STORAGE, [], &[]).await.unwrap(), report);
     assert_eq!(node.requests(), ["GET /admin/v1/storage"]);
     let members = Members { cluster_id: None, leader_id: None, members: vec![] };
     let node = FakeNode::serving(&members).await;
-    assert_eq!(client(&[node.url()]).members().await.unwrap(), members);
+    assert_eq!(client(&[node.url()]).fetch_current(&MEMBERS, [], &[]).await.unwrap(), members);
     assert_eq!(node.requests(), ["GET /admin/cluster/members"]);
 }
 
 #[tokio::test]
 async fn a_starting_node_counts_as_unreachable_and_hides_no_other_error() {
     let starting = FakeNode::refusing(503, "starting").await;
-    let error = client(&[starting.url()]).status().await.unwrap_err();
+    let error = client(&[starting.url()]).fetch_current(&STATUS, [], &[]).await.unwrap_err();
     assert_eq!((error.is_starting(), error.is_unavailable(), error.exit_code()), (true, true, 3));
     let serving = FakeNode::refusing(503, "no_leader").await;
     for urls in [[starting.url(), serving.url()], [serving.url(), starting.url()]] {
-        assert_eq!(client(&urls).status().await.unwrap_err().exit_code(), 1);
+        assert_eq!(client(&urls).fetch_current(&STATUS, [], &[]).await.unwrap_err().exit_code(), 1);
     }
 }

@@ -8,9 +8,9 @@ use chronik_acl::{
     EVERY_PRINCIPAL, Operation, PatternType, Permission, ResourceType, WILDCARD, operations_on,
 };
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclReason, CHECK_ACLS};
-use chronik_common::CommandLine;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{hanging, line, paragraph};
+use chronik_util::CommandLine;
+use chronik_util::screen::{hanging, line, paragraph};
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 

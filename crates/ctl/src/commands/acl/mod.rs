@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use chronik_acl::{Operation, PatternType};
 use chronik_admin_types::v1::{
-    AclEntry, Acls, ChangedAcls, CreateAclsRequest, DeleteAclsRequest, DependantList, DependantsRequest,
+    AclEntry, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
+    DependantList, DependantsRequest, LIST_ACLS,
 };
-use chronik_common::admin::Proposal;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::grouped;
-use chronik_common::screen::line;
+use chronik_util::screen::line;
+use chronik_util::units::grouped;
 use clap::{Args, Subcommand, ValueEnum};
 use entries::{EntryArgs, ResourceArgs, principal};
 use serde::Serialize;
@@ -165,7 +165,7 @@ impl ListArgs {
             ]);
         }
         let client = call.client(&self.common)?;
-        let mut acls = client.acls(&query).await?;
+        let mut acls = client.fetch(&LIST_ACLS, [], &query).await?;
         let received = acls.acls.len();
         acls.acls.retain(|AclEntry { principal, name, .. }| {
             [name, principal, principal.trim_start_matches("User:")]
@@ -207,17 +207,17 @@ impl CreateArgs {
         let request = CreateAclsRequest { acls, dry_run: false, reason: self.change.intent.reason.clone() };
         if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.intent.yes {
             // The cause of a failed lookup, such as a wrong key, may fail the change too. `--yes` is then no remedy.
-            client.dry_run(Proposal::CreateAcls(&request)).await?;
+            client.dry_run(&CREATE_ACLS, [], &request).await?;
         }
         dependants::confirm(call, &self.change, "create access control entries", Risk::Harmless, &affected)?;
         if self.change.dry_run {
-            client.dry_run(Proposal::CreateAcls(&request)).await?;
+            client.dry_run(&CREATE_ACLS, [], &request).await?;
             rule_warnings::print(call, warnings);
             let acls = ChangedAcls { acls: request.acls };
             let report = planned(&self.common, "AclsPlanned", &acls, "To be created", Some(&affected))?;
             return Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report });
         }
-        let created = client.create_acls(&request).await?;
+        let created = client.send(&CREATE_ACLS, [], &request).await?;
         rule_warnings::print(call, warnings);
         dependants::warn(call, &self.change, &affected);
         let report = changed(&self.common, "AclsCreated", &created, "Created")?;
@@ -232,7 +232,7 @@ impl DeleteArgs {
         let client = call.client(&self.common)?;
         let ChangeArgs { dry_run, intent } = &self.change;
         let mut request = DeleteAclsRequest { filters, dry_run: true, reason: intent.reason.clone() };
-        let selected = client.delete_acls(&request).await?;
+        let selected = client.send(&DELETE_ACLS, [], &request).await?;
         if selected.acls.is_empty() {
             return changed(&self.common, "AclsSelected", &selected, "To be deleted");
         }
@@ -250,7 +250,7 @@ impl DeleteArgs {
         };
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         request.dry_run = false;
-        let deleted = client.delete_acls(&request).await?;
+        let deleted = client.send(&DELETE_ACLS, [], &request).await?;
         dependants::warn(call, &self.change, &affected);
         Ok(undo::with_hint(
             changed(&self.common, "AclsDeleted", &deleted, "Deleted")?,

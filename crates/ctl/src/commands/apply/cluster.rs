@@ -5,13 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::ErrorCode;
-use chronik_admin_types::v1::{
-    Acls, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, TopicDefinition, TopicDetail,
-};
+use chronik_admin_types::{ErrorCode, Problem};
+use chronik_admin_types::v1::{Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_ACLS, LIST_QUOTAS, LIST_TOPICS, LIST_USERS, TOPIC_CONFIGS, TopicDefinition, TopicDetail};
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::units::grouped;
-use chronik_common::admin::{AdminClient, AdminError, Problem};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_util::units::grouped;
 use futures::{StreamExt, stream};
 
 use super::state::{Section, State, Topic};
@@ -58,12 +56,22 @@ async fn read_permitted(
             match section {
                 Section::Topics => state.topics = Some(topics(client, &needs_details).await?),
                 Section::Users => {
-                    state.users =
-                        Some(client.users().await?.users.into_iter().map(|user| user.name).collect());
+                    state.users = Some(
+                        client
+                            .fetch(&LIST_USERS, [], &[])
+                            .await?
+                            .users
+                            .into_iter()
+                            .map(|user| user.name)
+                            .collect(),
+                    );
                 }
-                Section::Acls => state.acls = Some(all_acls(async |query| client.acls(query).await).await?),
+                Section::Acls => {
+                    state.acls =
+                        Some(all_acls(async |query| client.fetch(&LIST_ACLS, [], query).await).await?)
+                }
                 Section::Quotas => {
-                    let quotas = client.quotas().await?.quotas;
+                    let quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
                     state.quotas =
                         Some(quotas.into_iter().map(|quota| (quota.entity, quota.limits)).collect());
                 }
@@ -116,7 +124,7 @@ pub(super) async fn hidden_topics(
     client: &AdminClient,
     names: Vec<String>,
 ) -> Result<BTreeMap<String, String>, AdminError> {
-    let describe = async |name: String| (client.topic(&name).await, name);
+    let describe = async |name: String| (client.fetch(&DESCRIBE_TOPIC, [&name], &[]).await, name);
     let mut responses = stream::iter(names).map(describe).buffer_unordered(IN_FLIGHT);
     let mut hidden = BTreeMap::new();
     while let Some((response, name)) = responses.next().await {
@@ -143,7 +151,7 @@ async fn topics(
         replication_factor: replication_factor.try_into().ok(),
         config,
     };
-    match client.topic_configs().await {
+    match client.fetch(&TOPIC_CONFIGS, [], &[]).await {
         Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {
             one_by_one(client, needs_details).await
         }
@@ -157,7 +165,7 @@ async fn one_by_one(
     needs_details: impl Fn(&str, &Topic) -> bool,
 ) -> Result<BTreeMap<String, Topic>, AdminError> {
     let (mut topics, mut detailed) = (BTreeMap::new(), Vec::new());
-    for view in client.topics(false).await?.topics.into_iter().filter(|view| !view.internal) {
+    for view in client.fetch(&LIST_TOPICS, [], &[]).await?.topics.into_iter().filter(|view| !view.internal) {
         let listed = Topic {
             partitions: view.partitions.try_into().ok(),
             replication_factor: view.replication_factor.try_into().ok(),
@@ -169,7 +177,9 @@ async fn one_by_one(
             topics.insert(view.topic, listed);
         }
     }
-    let mut details = stream::iter(&detailed).map(|name| client.topic(name)).buffer_unordered(IN_FLIGHT);
+    let mut details = stream::iter(&detailed)
+        .map(|name| client.fetch(&DESCRIBE_TOPIC, [name], &[]))
+        .buffer_unordered(IN_FLIGHT);
     while let Some(detail) = details.next().await {
         match detail {
             Ok(detail) => drop(topics.insert(detail.summary.topic.clone(), topic(detail))),

@@ -9,14 +9,15 @@ use std::ops::Range;
 
 use chronik_acl::{Binding, PatternType};
 use chronik_admin_types::v1::{
-    ALTER_GROUP, AclEntry, AclFilter, AclPattern, AlterGroupRequest, AlterQuotaRequest, AlterTopicRequest,
-    AlteredGroup, CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DeleteAclsRequest,
-    DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
+    ALTER_GROUP, ALTER_QUOTA, ALTER_TOPIC, AclEntry, AclFilter, AclPattern, AlterGroupRequest,
+    AlterQuotaRequest, AlterTopicRequest, AlteredGroup, CREATE_ACLS, CREATE_TOPIC, CREATE_USER,
+    CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DELETE_ACLS, DELETE_TOPIC, DELETE_USER,
+    DeleteAclsRequest, DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
 };
-use chronik_common::CommandLine;
 use chronik_common::admin::command::Console;
-use chronik_common::admin::units::grouped;
-use chronik_common::admin::{AdminClient, AdminError, Proposal};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_util::CommandLine;
+use chronik_util::units::grouped;
 use futures::{FutureExt, StreamExt, future, stream};
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -94,32 +95,29 @@ impl Sender<'_> {
             let outcome = match phase[0].step.clone() {
                 Step::AlterQuota(entity, limits) => {
                     client
-                        .dry_run(Proposal::AlterQuota(&AlterQuotaRequest {
-                            entity,
-                            limits,
-                            dry_run: false,
-                            reason,
-                        }))
+                        .dry_run(
+                            &ALTER_QUOTA,
+                            [],
+                            &AlterQuotaRequest { entity, limits, dry_run: false, reason },
+                        )
                         .await
                 }
                 _ if !client.is_bound() => continue,
                 Step::CreateUser(name) => {
                     let request = CreateUserRequest { name, password: None, dry_run: false, reason };
-                    client.dry_run(Proposal::CreateUser(&request)).await
+                    client.dry_run(&CREATE_USER, [], &request).await
                 }
                 Step::DeleteUser(name) => {
-                    client
-                        .dry_run(Proposal::DeleteUser(&name, &DeleteUserRequest { dry_run: false, reason }))
-                        .await
+                    client.dry_run(&DELETE_USER, [&name], &DeleteUserRequest { dry_run: false, reason }).await
                 }
                 Step::CreateAcl(acl) => {
                     let request = CreateAclsRequest { acls: vec![acl.into()], dry_run: false, reason };
-                    client.dry_run(Proposal::CreateAcls(&request)).await
+                    client.dry_run(&CREATE_ACLS, [], &request).await
                 }
                 Step::DeleteAcl(acl) => {
                     let request =
                         DeleteAclsRequest { filters: vec![exactly(acl.into())], dry_run: true, reason };
-                    client.delete_acls(&request).await.map(drop)
+                    client.send(&DELETE_ACLS, [], &request).await.map(drop)
                 }
                 _ => continue,
             };
@@ -158,24 +156,36 @@ impl Sender<'_> {
         match steps.first().cloned() {
             Some(Step::CreateUser(name)) => {
                 return Ok(client
-                    .create_user(&CreateUserRequest { name, password: None, dry_run: false, reason })
+                    .send(
+                        &CREATE_USER,
+                        [],
+                        &CreateUserRequest { name, password: None, dry_run: false, reason },
+                    )
                     .await?
                     .password);
             }
             Some(Step::DeleteUser(name)) => {
-                drop(client.delete_user(&name, &DeleteUserRequest { dry_run: false, reason }).await?);
+                drop(
+                    client.send(&DELETE_USER, [&name], &DeleteUserRequest { dry_run: false, reason }).await?,
+                );
             }
             Some(Step::CreateAcl(_)) => {
                 client
-                    .create_acls(&CreateAclsRequest { acls: acls.collect(), dry_run: false, reason })
+                    .send(
+                        &CREATE_ACLS,
+                        [],
+                        &CreateAclsRequest { acls: acls.collect(), dry_run: false, reason },
+                    )
                     .await?;
             }
             Some(Step::DeleteAcl(_)) => {
                 let filters = acls.map(exactly).collect();
-                client.delete_acls(&DeleteAclsRequest { filters, dry_run: false, reason }).await?;
+                client.send(&DELETE_ACLS, [], &DeleteAclsRequest { filters, dry_run: false, reason }).await?;
             }
             Some(Step::AlterQuota(entity, limits)) => {
-                client.alter_quota(&AlterQuotaRequest { entity, limits, dry_run: false, reason }).await?;
+                client
+                    .send(&ALTER_QUOTA, [], &AlterQuotaRequest { entity, limits, dry_run: false, reason })
+                    .await?;
             }
             Some(Step::AlterGroup(group, config)) => {
                 client
@@ -201,13 +211,17 @@ impl Sender<'_> {
                     dry_run,
                     reason,
                 };
-                client.create_topic(&request).await?
+                client.send(&CREATE_TOPIC, [], &request).await?
             }
             Step::AlterTopic { name, partitions, config } => {
-                client.alter_topic(&name, &AlterTopicRequest { partitions, config, dry_run, reason }).await?
+                client
+                    .send(&ALTER_TOPIC, [&name], &AlterTopicRequest { partitions, config, dry_run, reason })
+                    .await?
             }
             Step::DeleteTopic(name) => {
-                client.delete_topic(&name, &DeleteTopicRequest { dry_run, for_good: false, reason }).await?
+                client
+                    .send(&DELETE_TOPIC, [&name], &DeleteTopicRequest { dry_run, for_good: false, reason })
+                    .await?
             }
             _ => return Ok(None),
         };

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use chronik_acl::{PatternType, Permission, WILDCARD};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use serde::{Serialize, Serializer};
 
 use super::state::{ENTITY_KEYS, State};

@@ -9,10 +9,9 @@ use chronik_acl::{
     Binding, CLUSTER_NAME, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
 use chronik_admin_types::v1::{QuotaEntity, quota_entity_text};
-use chronik_common::nearest;
 use chronik_metadata::{ConfigError, check_acl, is_internal, tidy, validate_config};
 use chronik_quota::{Entity, Key, QuotaChange};
-use chronik_util::validate_topic_name;
+use chronik_util::{nearest, validate_topic_name};
 use serde::Serialize;
 
 use super::state::{ENTITY_KEYS, KIND, Limits, Settings, State, Topic};

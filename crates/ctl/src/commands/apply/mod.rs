@@ -21,10 +21,11 @@ mod tests;
 use std::io::{self, IsTerminal, Read};
 use std::path::PathBuf;
 
+use chronik_admin_types::v1::MEMBERS;
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
-use chronik_common::screen::{visible, width};
+use chronik_util::screen::{visible, width};
 use clap::{Args, ValueHint};
 
 use self::execute::Sender;
@@ -126,7 +127,7 @@ impl ExportArgs {
         let client = call.client(&self.common)?;
         let is_selected = |section: &Section| self.only.is_empty() || self.only.contains(section);
         let sections: Vec<_> = Section::ALL.into_iter().filter(is_selected).collect();
-        let cluster_id = client.members().await?.cluster_id;
+        let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
         let (mut state, omitted) = if self.only.is_empty() {
             cluster::read_all(&client).await?
         } else {
@@ -267,7 +268,7 @@ impl FileArgs {
     }
 
     async fn plan(&self, call: &Call<'_>, file: &File, client: &AdminClient) -> Result<Plan, CommandError> {
-        let cluster_id = client.members().await?.cluster_id;
+        let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
         plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
             .map_err(|why| usage(&why))?;
         let needs_details = |name: &str, listed: &Topic| plan::needs_details(file, name, listed, self.prune);

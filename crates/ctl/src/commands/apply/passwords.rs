@@ -6,7 +6,7 @@ use std::cell::{Cell, RefCell};
 use std::io::{self, Write};
 
 use chronik_common::admin::command::{Console, Output};
-use chronik_common::screen::line;
+use chronik_util::screen::line;
 
 /// Where the generated passwords go.
 pub(super) struct Passwords<'c> {

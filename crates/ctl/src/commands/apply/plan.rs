@@ -11,9 +11,9 @@ use chronik_admin_types::v1::{
     ChangedValue, DependantList, DependantsRequest, Hazards, QuotaEntity, TopicAlteration, TopicAnswer,
     quota_entity_text, streams_application_ids,
 };
-use chronik_common::CommandLine;
-use chronik_common::admin::units::count;
 use chronik_metadata::is_internal;
+use chronik_util::CommandLine;
+use chronik_util::units::count;
 use serde::Serialize;
 
 use super::file::File;

@@ -3,8 +3,8 @@
 //! Must never: print a name unescaped.
 
 use chronik_admin_types::v1::ChangedValue;
-use chronik_common::admin::units::{count, grouped};
-use chronik_common::screen::{hanging, line, paragraph};
+use chronik_util::screen::{hanging, line, paragraph};
+use chronik_util::units::{count, grouped};
 
 use super::plan::{Action, Change, Plan, Status};
 use crate::support::dependants;

@@ -85,7 +85,7 @@ fn awkward_names_read_back_and_stay_text() {
     let state = State { users: Some(names.split('|').map(str::to_owned).collect()), ..State::default() };
     for format in [Yaml, Toml] {
         let text = written(&state, format);
-        assert_eq!(chronik_common::screen::visible_lines(&text), text);
+        assert_eq!(chronik_util::screen::visible_lines(&text), text);
         assert_eq!(File::parse("f", text.as_bytes(), format).unwrap().state, state);
     }
     let shown = render::plan(&plan(r#"users: ["a\n- topic b\e[2J"]"#, EMPTY, false), None);

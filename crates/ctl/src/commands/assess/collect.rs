@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_client::{Broker, Caller, Failure, Security, checked};
-use chronik_common::HostPort;
+use chronik_util::HostPort;
 use futures::{StreamExt, stream};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;

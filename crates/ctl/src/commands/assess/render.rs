@@ -1,7 +1,7 @@
 //! Renders an assessment as a page for people.
 
-use chronik_common::admin::units::bytes;
-use chronik_common::screen::hanging;
+use chronik_util::screen::hanging;
+use chronik_util::units::bytes;
 
 use super::finding::{Finding, Verdict};
 use super::judge::Assessment;

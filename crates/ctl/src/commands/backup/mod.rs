@@ -4,11 +4,12 @@ mod timeline;
 mod verify;
 
 use chronik_admin_types::v1::{
-    ArchivedCluster, ArchivedClusters, BackupStatus, Following, RestoreProgress, StoppedRestore,
+    ARCHIVED_CLUSTERS, ArchivedCluster, ArchivedClusters, BACKUP_STATUS, BackupStatus, Following,
+    RestoreProgress, StoppedRestore,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{duration, grouped};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{duration, grouped};
 use clap::Subcommand;
 
 use crate::support::INCOMPLETE;
@@ -58,7 +59,7 @@ impl BackupCommand {
 
 async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
     let client = call.client(common)?;
-    let status = client.backup_status().await?;
+    let status = client.fetch(&BACKUP_STATUS, [], &[]).await?;
     call.warn_if_stale(&client);
     let behind = || {
         let behind = status.nodes.iter().filter(|node| node.behind_ms != Some(0));
@@ -78,7 +79,7 @@ fn is_intact(status: &BackupStatus) -> bool {
 }
 
 async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
-    let found = call.client(common)?.archived_clusters().await?;
+    let found = call.client(common)?.fetch(&ARCHIVED_CLUSTERS, [], &[]).await?;
     let names = || found.clusters.iter().map(|cluster| cluster.cluster.clone()).collect();
     render_response(common, "ArchivedClusters", &found, |width| render_clusters(&found, width), names)
 }

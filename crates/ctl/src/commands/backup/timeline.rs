@@ -4,7 +4,7 @@ use chronik_admin_types::v1::{
     ABANDON_TIMELINE, ChangedTimeline, CopyRole, LIFT_FENCE, RESUME_ARCHIVING, TimelineRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::hanging;
+use chronik_util::screen::hanging;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};

@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::v1::{
+    DESCRIBE_TOPIC, LIST_TOPICS, LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
+};
 use chronik_admin_types::ErrorCode::{NotFound, UnknownPartition, UnknownTopic};
-use chronik_admin_types::v1::{LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, count, grouped};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{bytes, count, grouped};
 use clap::Args;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::completion;
@@ -19,7 +21,6 @@ use crate::support::table::{Column, number, render, text};
 const BLOCKED: u8 = 10;
 /// The exit code if no fault was found, but a check could not be made.
 const UNKNOWN: u8 = 1;
-const OLD_NODE: &str = "the responding node runs version 2.5 or earlier";
 
 /// The arguments of `backup verify`.
 #[derive(Debug, Clone, Args)]
@@ -38,9 +39,7 @@ pub struct VerifyArgs {
 #[derive(Debug, Serialize)]
 struct Verified {
     topics: Vec<VerifiedTopic>,
-    /// Absent if the node's version cannot verify settings and indexes.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    metadata: Option<VerifiedMetadata>,
+    metadata: VerifiedMetadata,
 }
 
 /// The result for a topic.
@@ -62,21 +61,12 @@ struct VerifiedMetadata {
     without_checksum: u64,
 }
 
-/// The response for a part of a partition.
-#[derive(Deserialize)]
-struct Step {
-    /// Absent if the node's version makes no comparison with the log.
-    compared: Option<i64>,
-    #[serde(flatten)]
-    found: LogVerification,
-}
-
 impl VerifyArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let mut summaries = client.topics(true).await?.topics;
+        let mut summaries = client.fetch(&LIST_TOPICS, [], &[("internal", "true".to_owned())]).await?.topics;
         if let Some(named) = &self.topic {
-            summaries = vec![client.topic(named).await?.summary];
+            summaries = vec![client.fetch(&DESCRIBE_TOPIC, [named], &[]).await?.summary];
         }
         let mut topics = Vec::new();
         for summary in summaries {
@@ -104,18 +94,14 @@ impl VerifiedTopic {
         let (found, mut next) = (&mut self.found, Some(0));
         while let Some(from) = next {
             let place = [&*self.topic, &partition.to_string(), &from.to_string()];
-            let Step { compared, found: step } =
-                client.fetch(&VERIFY_BACKUP.with_types(), place, &[]).await?;
-            if compared.is_none() && step.records > 0 {
-                found.comparison_error = Some(OLD_NODE.into());
-            }
+            let step = client.fetch(&VERIFY_BACKUP, place, &[]).await?;
             if step.missing > 0 {
                 *self.missing_by_partition.entry(partition).or_default() += step.missing;
             }
             found.records += step.records;
             found.bytes += step.bytes;
             found.missing += step.missing;
-            found.compared += compared.unwrap_or_default();
+            found.compared += step.compared;
             found.damaged.extend(step.damaged);
             found.differing.extend(step.differing);
             found.comparison_error = found.comparison_error.take().or(step.comparison_error);
@@ -141,20 +127,16 @@ async fn verify_topic(
     Ok(topic)
 }
 
-/// `None` if the node's version cannot do that.
-async fn verify_metadata(client: &AdminClient) -> Result<Option<VerifiedMetadata>, AdminError> {
+async fn verify_metadata(client: &AdminClient) -> Result<VerifiedMetadata, AdminError> {
     let (mut verified, mut next) = (VerifiedMetadata::default(), Some(String::new()));
     while let Some(after) = next {
-        let step = match client.fetch(&VERIFY_BACKUP_METADATA, [], &[("after", after)]).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => return Ok(None),
-            step => step?,
-        };
+        let step = client.fetch(&VERIFY_BACKUP_METADATA, [], &[("after", after)]).await?;
         verified.lacks_settings = step.lacks_settings;
         verified.damaged.extend(step.damaged);
         verified.without_checksum += step.without_checksum;
         next = step.last;
     }
-    Ok(Some(verified))
+    Ok(verified)
 }
 
 const COLUMNS: [Column; 6] = [
@@ -169,7 +151,8 @@ const COLUMNS: [Column; 6] = [
 impl Verified {
     fn is_bad(&self) -> bool {
         self.topics.iter().any(VerifiedTopic::is_bad)
-            || self.metadata.as_ref().is_some_and(|it| it.lacks_settings || !it.damaged.is_empty())
+            || self.metadata.lacks_settings
+            || !self.metadata.damaged.is_empty()
     }
 
     /// Whether no record was read, so that nothing is verified.
@@ -178,17 +161,13 @@ impl Verified {
     }
 
     fn is_unknown(&self) -> bool {
-        self.metadata.is_none() || self.topics.iter().any(|topic| topic.found.comparison_error.is_some())
-    }
-
-    fn without_checksum(&self) -> u64 {
-        self.metadata.as_ref().map_or(0, |it| it.without_checksum)
+        self.topics.iter().any(|topic| topic.found.comparison_error.is_some())
     }
 
     fn exit_code(&self) -> u8 {
         if self.is_bad() || self.is_empty() {
             BLOCKED
-        } else if self.is_unknown() || self.without_checksum() > 0 {
+        } else if self.is_unknown() || self.metadata.without_checksum > 0 {
             UNKNOWN
         } else {
             0
@@ -204,7 +183,7 @@ impl Verified {
             "Nothing was verified: the archive has no intact record of these topics."
         } else if self.is_unknown() {
             "Repeat the command when all nodes are upgraded and all partitions have leaders."
-        } else if self.without_checksum() > 0 {
+        } else if self.metadata.without_checksum > 0 {
             "Until these objects expire, check the preview of a restore to their time."
         } else {
             "Records of the last minute may not be archived yet."
@@ -225,7 +204,7 @@ impl Verified {
         };
         let mut out = render(&COLUMNS, &self.topics.iter().map(row).collect::<Vec<_>>(), width);
         let of_topics = self.topics.iter().flat_map(|topic| &topic.found.damaged);
-        for object in of_topics.chain(self.metadata.iter().flat_map(|it| &it.damaged)) {
+        for object in of_topics.chain(&self.metadata.damaged) {
             line(&mut out, format_args!("corrupt: {object}"));
         }
         for VerifiedTopic { topic, found, missing_by_partition } in &self.topics {
@@ -245,21 +224,12 @@ impl Verified {
                 );
             }
         }
-        match &self.metadata {
-            None => {
-                hanging(&mut out, "unknown: ", &format!("the settings were not verified: {OLD_NODE}"), width);
-            }
-            Some(it) if it.lacks_settings => line(&mut out, format_args!("missing: the cluster's settings")),
-            Some(it) if it.without_checksum > 0 => {
-                let objects = count(it.without_checksum, "settings object");
-                hanging(
-                    &mut out,
-                    "unknown: ",
-                    &format!("version 2.5 or earlier wrote {objects} without a checksum"),
-                    width,
-                );
-            }
-            Some(_) => {}
+        if self.metadata.lacks_settings {
+            line(&mut out, format_args!("missing: the cluster's settings"));
+        } else if self.metadata.without_checksum > 0 {
+            let objects = count(self.metadata.without_checksum, "settings object");
+            let cause = format!("version 2.5 or earlier wrote {objects} without a checksum");
+            hanging(&mut out, "unknown: ", &cause, width);
         }
         out.push('\n');
         hanging(&mut out, "", self.conclusion(), width);
@@ -272,9 +242,8 @@ mod tests {
     use super::*;
 
     /// The result for an intact archive, after `change`.
-    fn verified(change: fn(&mut VerifiedTopic, &mut Option<VerifiedMetadata>)) -> Verified {
-        let (mut topic, mut metadata) =
-            (VerifiedTopic::new("orders".into()), Some(VerifiedMetadata::default()));
+    fn verified(change: fn(&mut VerifiedTopic, &mut VerifiedMetadata)) -> Verified {
+        let (mut topic, mut metadata) = (VerifiedTopic::new("orders".into()), VerifiedMetadata::default());
         (topic.found.records, topic.found.compared, topic.found.bytes) = (6_060_051, 60_051, 3 << 30);
         change(&mut topic, &mut metadata);
         Verified { topics: vec![topic], metadata }
@@ -285,25 +254,23 @@ mod tests {
         let results = [
             verified(|_, _| {}),
             verified(|topic, _| topic.found.comparison_error = Some("the partition has no leader".into())),
-            verified(|_, metadata| *metadata = None),
-            verified(|topic, metadata| {
+            verified(|topic, _| {
                 (topic.found.missing, topic.missing_by_partition) = (30, [(2, 30)].into());
-                *metadata = None;
             }),
             verified(|topic, _| topic.found.damaged.push("28ec…/log/1hG7…/0/00…00-00…700-0000000003".into())),
             verified(|_, metadata| {
-                metadata.get_or_insert_default().damaged.push("28ec…/settings/001800000000000".into());
+                metadata.damaged.push("28ec…/settings/001800000000000".into());
             }),
-            verified(|_, metadata| metadata.get_or_insert_default().lacks_settings = true),
+            verified(|_, metadata| metadata.lacks_settings = true),
         ];
         let exit_codes = results.each_ref().map(Verified::exit_code);
-        assert_eq!(exit_codes, [0, UNKNOWN, UNKNOWN, BLOCKED, BLOCKED, BLOCKED, BLOCKED]);
+        assert_eq!(exit_codes, [0, UNKNOWN, BLOCKED, BLOCKED, BLOCKED, BLOCKED]);
         insta::assert_snapshot!("verified", results.map(|it| it.render(Some(80))).join("\n"));
     }
 
     #[test]
     fn settings_without_a_checksum_are_not_verified() {
-        let old = verified(|_, metadata| metadata.get_or_insert_default().without_checksum = 2);
+        let old = verified(|_, metadata| metadata.without_checksum = 2);
         assert_eq!(old.exit_code(), UNKNOWN);
         assert!(old.render(None).contains("unknown: version 2.5 or earlier wrote 2 settings objects"));
     }

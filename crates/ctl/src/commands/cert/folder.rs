@@ -13,9 +13,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use chronik_common::admin::command::CommandError;
-use chronik_common::pem;
 use chronik_tls::authority::{Authority, AuthorityError, Holder, Side, new_key};
-use chronik_tls::hosts;
+use chronik_tls::{hosts, pem};
 use rustls::pki_types::ServerName;
 
 use super::nodes::Node;

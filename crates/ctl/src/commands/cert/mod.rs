@@ -10,8 +10,8 @@ mod rotation;
 use std::path::{Path, PathBuf};
 
 use chronik_common::admin::command::{CommandError, Report, require_settings};
-use chronik_common::config::{CLUSTER_CONFIG_FILE, Flags, load};
-use chronik_common::screen::{line, visible_lines};
+use chronik_config::{CLUSTER_CONFIG_FILE, Flags, load};
+use chronik_util::screen::{line, visible_lines};
 use clap::{Args, Subcommand};
 use folder::{Entry, Folder, Keys, Made};
 use nodes::Node;

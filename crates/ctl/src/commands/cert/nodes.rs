@@ -1,6 +1,6 @@
 //! Finds the names by which the nodes of a cluster are reached.
 
-use chronik_common::config::{DnsName, Formation, NodeConfig};
+use chronik_config::{DnsName, Formation, NodeConfig};
 
 /// A host with one or more nodes, which share their certificates.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 //!
 //! Must never: suggest that an old key is rejected while its CA is trusted.
 
-use chronik_common::CommandLine;
 use chronik_common::admin::command::CommandError;
+use chronik_util::CommandLine;
 
 use super::folder::{Folder, Keys};
 

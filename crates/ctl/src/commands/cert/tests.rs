@@ -1,9 +1,9 @@
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
-use chronik_common::HostPort;
-use chronik_common::config::{Environment, NodeConfig};
+use chronik_config::{Environment, NodeConfig};
 use chronik_tls::{NodeTls, Tls, shown};
+use chronik_util::HostPort;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
@@ -132,7 +132,7 @@ fn a_host_that_gets_another_name_keeps_those_it_has() {
     assert_eq!(folder.create(entries(&nodes, &[]), 365).unwrap().new, ["n1/server.pem"]);
     assert_eq!(folder.create(entries(&on_hosts(&["n1"]), &[]), 365).unwrap().new, [""; 0]);
     folder.renew(365, Keys::Keep).unwrap();
-    let files = chronik_common::pem::certificates(&folder.0.join("n1/server.pem")).unwrap();
+    let files = chronik_tls::pem::certificates(&folder.0.join("n1/server.pem")).unwrap();
     assert_eq!(chronik_tls::hosts(&files[0]), ["kafka.example.com", "n1"]);
 }
 

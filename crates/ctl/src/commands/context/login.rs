@@ -8,8 +8,8 @@ use chronik_admin_types::ErrorCode::{LoginFile, NoToken, ProviderUnavailable, Us
 use chronik_admin_types::v1::LIST_NODES;
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::visible;
 use chronik_login::{LoginError, Logout, Prompt, Provider};
+use chronik_util::screen::visible;
 use clap::Args;
 
 use crate::support::INCOMPLETE;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use chronik_admin_types::v1::NODE_HEALTH;
 use chronik_common::admin::{AdminClient, AdminUrl};
 use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
@@ -153,7 +154,7 @@ impl Cluster {
         let client = |node: &Node| AdminClient::new(vec![node.admin()?], None);
         let clients = self.nodes.iter().map(client).collect::<Result<Vec<_>, _>>()?;
         for client in clients {
-            while !client.health().await.is_ok_and(|health| health.healthy) {
+            while !client.fetch_current(&NODE_HEALTH, [], &[]).await.is_ok_and(|health| health.healthy) {
                 // A node becomes ready only together with the others, so if one has ended, waiting is in vain.
                 self.nodes.iter_mut().try_for_each(Node::check_running)?;
                 sleep(POLL).await;

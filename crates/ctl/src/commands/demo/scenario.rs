@@ -3,7 +3,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use chronik_common::admin::{AdminClient, Status};
+use chronik_admin_types::Status;
+use chronik_admin_types::v1::STATUS;
+use chronik_common::admin::AdminClient;
 use futures::future::{BoxFuture, FutureExt};
 use tokio::time::{sleep, timeout};
 
@@ -85,7 +87,7 @@ impl Scenario {
     }
 
     async fn leader(&self) -> Option<i32> {
-        self.client.status().await.ok()?.leader_id
+        self.client.fetch_current(&STATUS, [], &[]).await.ok()?.leader_id
     }
 
     async fn kill(&self, node: i32) -> String {
@@ -117,7 +119,11 @@ impl Scenario {
             loop {
                 let dead = self.cluster.lock().await.nodes(false);
                 if dead.is_empty()
-                    && self.client.status().await.is_ok_and(|status| is_fully_replicated(&status))
+                    && self
+                        .client
+                        .fetch_current(&STATUS, [], &[])
+                        .await
+                        .is_ok_and(|status| is_fully_replicated(&status))
                 {
                     return Ok(());
                 }

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
 use clap::{ArgGroup, Args};
 
 use crate::support::call::{Call, help_end, render_response};

@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::{DELETE_OFFSETS, DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::count;
 use clap::Args;
 
 use super::offsets::DRY_RUN_NOTE;

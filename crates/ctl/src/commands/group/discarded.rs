@@ -2,12 +2,11 @@
 
 use chronik_admin_types::v1::{DiscardedRange, DiscardedRecords};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::offset_range;
-use chronik_common::admin::units::{count, grouped};
-use chronik_common::screen::hanging;
+use chronik_util::screen::hanging;
+use chronik_util::units::{count, grouped, offset_range};
 use clap::{Args, value_parser};
 
-use super::selection::SelectionArgs;
+use super::selection::{SelectionArgs, discarded_records};
 use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::records::discarded::print_discarded;
@@ -49,7 +48,7 @@ impl DiscardedArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let discarded =
-            client.discarded_records(&self.selection.group, &self.selection.filter(), self.limit).await?;
+            discarded_records(&client, &self.selection.group, &self.selection.filter(), self.limit).await?;
         call.warn_if_stale(&client);
         let mut report = if self.records || self.print.format.is_some() || self.print.raw {
             let report = print_discarded(call, &self.common, &self.print, &discarded.ranges).await?;

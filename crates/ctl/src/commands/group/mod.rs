@@ -16,12 +16,13 @@ mod tasks;
 use std::cmp::Reverse;
 
 use chronik_admin_types::v1::{
-    DESCRIBE_GROUP, DeleteGroupRequest, GroupInfo, GroupList, GroupPartition, LIST_GROUPS, PARTLY_PAUSED,
+    DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest, GROUP_PAUSE, GroupInfo, GroupList, GroupPartition,
+    LIST_GROUPS, PARTLY_PAUSED,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{count, duration, seconds_between};
-use chronik_common::now_ms;
-use chronik_common::screen::{hanging, line};
+use chronik_util::now_ms;
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{count, duration, seconds_between};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -197,7 +198,7 @@ impl DescribeArgs {
         let group = client.fetch(&DESCRIBE_GROUP, [&self.group], &[]).await?;
         call.warn_if_stale(&client);
         let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
-            format!("\n{}", pause::describe(&client.group_pause(&self.group).await?, false))
+            format!("\n{}", pause::describe(&client.fetch(&GROUP_PAUSE, [&self.group], &[]).await?, false))
         } else {
             String::new()
         };
@@ -223,7 +224,7 @@ impl DeleteArgs {
         let Some(group) = &self.group else {
             let send = async |group: &str, dry_run| {
                 let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason.clone() };
-                client.delete_group(group, &request).await.map(|it| {
+                client.send(&DELETE_GROUP, [group], &request).await.map(|it| {
                     if client.is_bound() {
                         it.message
                     } else {
@@ -242,15 +243,17 @@ impl DeleteArgs {
             return bulk.run(call, &client, send).await;
         };
         if call.decides(&self.change) {
-            let plan =
-                client.delete_group(group, &DeleteGroupRequest { dry_run: true, reason: None }).await?;
-            call.session.console.note(&chronik_common::screen::visible(&plan.message));
+            let plan = client
+                .send(&DELETE_GROUP, [group], &DeleteGroupRequest { dry_run: true, reason: None })
+                .await?;
+            call.session.console.note(&chronik_util::screen::visible(&plan.message));
         }
         let effect = format!("delete group {group} and its offsets");
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;
         let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason };
-        let message = Some(client.delete_group(group, &request).await?.message).filter(|_| client.is_bound());
+        let message =
+            Some(client.send(&DELETE_GROUP, [group], &request).await?.message).filter(|_| client.is_bound());
         let verb = if dry_run { "could be" } else { "is" };
         let mut text = String::new();
         match message.as_ref().and_then(|it| it.strip_prefix("group ")) {

@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::{OffsetChange, OffsetsReport};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::screen::{line, paragraph};
+use chronik_util::screen::{line, paragraph};
+use chronik_util::units::count;
 
 use crate::support::call::render_response;
 use crate::support::table::{known, number, quantity, render, text};

@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use chronik_admin_types::v1::{GroupPause, PauseGroupRequest};
+use chronik_admin_types::v1::{GROUP_PAUSE, GroupPause, PAUSE_GROUP, PauseGroupRequest, RESUME_GROUP};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::line;
+use chronik_util::screen::line;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -61,11 +61,12 @@ impl PauseArgs {
             dry_run,
             reason: self.change.intent.reason,
         };
-        let (mut now, began) = (client.pause_group(&self.group, &request, pauses).await?, Instant::now());
+        let endpoint = if pauses { &PAUSE_GROUP } else { &RESUME_GROUP };
+        let (mut now, began) = (client.send(endpoint, [&self.group], &request).await?, Instant::now());
         while pauses && !dry_run && !now.still_held.is_empty() && began.elapsed() < WAIT {
             tokio::time::sleep(POLL).await;
             // The change is made, so a failed look at its progress does not fail the command.
-            now = client.group_pause(&self.group).await.unwrap_or(now);
+            now = client.fetch(&GROUP_PAUSE, [&self.group], &[]).await.unwrap_or(now);
         }
         let text = |_| {
             let mut out = describe(&now, dry_run);

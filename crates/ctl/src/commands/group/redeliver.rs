@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::{PartitionRedelivery, REDELIVER, RedeliverRequest, RedeliveryResult};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::count;
 use clap::Args;
 
 use super::dead_letters::{self, DeadLetterArgs};

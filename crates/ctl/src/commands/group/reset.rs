@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{RESET_LIVE_OFFSETS, RESET_OFFSETS, ResetOffsetsRequest, ResetTo};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::width;
+use chronik_util::screen::width;
 use clap::Args;
 
 use super::offsets::{new_offsets, offsets_report, summary};

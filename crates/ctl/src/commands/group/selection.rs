@@ -1,6 +1,7 @@
-//! The arguments that select discarded records.
+//! The arguments that select discarded records, and the request that lists them.
 
-use chronik_admin_types::v1::{DiscardCause, DiscardFilter};
+use chronik_admin_types::v1::{DISCARDED_RECORDS, DiscardCause, DiscardFilter, DiscardedRecords};
+use chronik_common::admin::{AdminClient, AdminError};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 
@@ -42,6 +43,27 @@ impl SelectionArgs {
         let topic = topic.or_else(|| self.topic.clone());
         DiscardFilter { topic, partition, first_offset, last_offset, cause: self.cause, since_ms: self.since }
     }
+}
+
+/// Returns up to `limit` ranges of the records that a share group has discarded.
+pub(super) async fn discarded_records(
+    client: &AdminClient,
+    group: &str,
+    filter: &DiscardFilter,
+    limit: u16,
+) -> Result<DiscardedRecords, AdminError> {
+    let number = |value: Option<i64>| value.map(|value| value.to_string());
+    let query = [
+        ("topic", filter.topic.clone()),
+        ("partition", number(filter.partition.map(i64::from))),
+        ("first_offset", number(filter.first_offset)),
+        ("last_offset", number(filter.last_offset)),
+        ("cause", filter.cause.map(|cause| cause.name().to_owned())),
+        ("since_ms", number(filter.since_ms)),
+        ("limit", Some(limit.to_string())),
+    ];
+    let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
+    client.fetch(&DISCARDED_RECORDS, [group], &query).await
 }
 
 fn causes() -> impl TypedValueParser<Value = DiscardCause> {

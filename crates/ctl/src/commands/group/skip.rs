@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{SKIP_RECORDS, SkipRecordsRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::width;
+use chronik_util::screen::width;
 use clap::Args;
 
 use super::offsets::{new_offsets, offsets_report};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{ALTER_LINK, CREATE_LINK, NewLinkRequest, UpdateLinkRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
+use chronik_util::units::count;
 use chronik_util::{CommandLine, input};
 use clap::Args;
 

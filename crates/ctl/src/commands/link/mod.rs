@@ -10,9 +10,11 @@ mod render;
 mod source;
 mod verify;
 
-use chronik_admin_types::v1::ChangeLinkRequest;
+use chronik_admin_types::v1::{
+    ChangeLinkRequest, DELETE_LINK, DESCRIBE_LINK, LIST_LINKS, PAUSE_LINK, RESUME_LINK,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
+use chronik_util::units::count;
 use clap::{Args, Subcommand, ValueEnum};
 
 use self::render::report;
@@ -118,7 +120,7 @@ impl LinkCommand {
             Self::Delete(args) => args.delete(call).await,
             Self::List(args) => args.run(call).await,
             Self::Describe(DescribeArgs { name, common }) => {
-                let link = call.client(&common)?.link_info(&name).await?;
+                let link = call.client(&common)?.fetch_current(&DESCRIBE_LINK, [&name], &[]).await?;
                 let names = || link.topics.iter().map(|topic| topic.topic.clone()).collect();
                 render_response(
                     &common,
@@ -134,7 +136,7 @@ impl LinkCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let mut links = call.client(&self.common)?.links().await?;
+        let mut links = call.client(&self.common)?.fetch_current(&LIST_LINKS, [], &[]).await?;
         links.links.retain(|link| self.matching.matches(&link.name));
         links.links.sort_by(|a, b| match self.sort.unwrap_or(Sort::Name) {
             Sort::Name => a.name.cmp(&b.name),
@@ -160,7 +162,8 @@ impl NamedArgs {
     async fn pause(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {
         let (client, verb) = (call.client(&self.common)?, if pauses { "pause" } else { "resume" });
         call.pass(&self.change, &format!("{verb} link {}", self.name), Risk::Harmless)?;
-        let changed = client.pause_link(&self.name, &self.request(), pauses).await?;
+        let endpoint = if pauses { &PAUSE_LINK } else { &RESUME_LINK };
+        let changed = client.send(endpoint, [&self.name], &self.request()).await?;
         report(&self.common, &changed, &format!("{verb}d"), "")
     }
 
@@ -171,7 +174,7 @@ impl NamedArgs {
             &format!("delete link {}, which cannot be resumed afterwards", self.name),
             Risk::Destructive,
         )?;
-        let deleted = client.delete_link(&self.name, &self.request()).await?;
+        let deleted = client.send(&DELETE_LINK, [&self.name], &self.request()).await?;
         let rest = match deleted.topics.len() as u64 {
             0 => String::new(),
             topics => format!("Read-only until promoted or deleted: {}.\n", count(topics, "topic")),

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{PromoteLinkedRequest, PromotionReport};
+use chronik_admin_types::v1::{PROMOTE_LINKED, PromoteLinkedRequest, PromotionReport};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, line, width};
 use chronik_util::input;
+use chronik_util::screen::{hanging, line, width};
+use chronik_util::units::count;
 use clap::Args;
 
 use super::progress::ProgressLine;
@@ -88,7 +88,8 @@ async fn promote(
 ) -> Result<PromotionReport, AdminError> {
     let mut run = String::new();
     loop {
-        let response = client.promote_linked_topics(request, &run).await?;
+        // An empty `run` begins the checks. The node returns their progress if they take long.
+        let response = client.send_with_query(&PROMOTE_LINKED, [], &[("run", run)], request).await?;
         let Some(progress) = response.progress else { return Ok(response) };
         line.show(&progress.step);
         run = progress.run;

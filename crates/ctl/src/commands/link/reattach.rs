@@ -1,9 +1,9 @@
 //! `link reattach`: discards promoted topics, so that their link copies them again.
 
-use chronik_admin_types::v1::{ReattachRequest, Reattachment, TopicAnswer};
+use chronik_admin_types::v1::{REATTACH, ReattachRequest, Reattachment, TopicAnswer};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
-use chronik_common::screen::{hanging, width};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -43,7 +43,7 @@ impl ReattachArgs {
         let (client, reason) = (call.client(&self.common)?, self.change.intent.reason.clone());
         let mut request = ReattachRequest { topics: self.topics, all: self.all, dry_run: true, reason };
         if call.decides(&self.change) {
-            let plan = client.reattach(&self.name, &request).await?;
+            let plan = client.send(&REATTACH, [&self.name], &request).await?;
             call.session.console.note(&render(&plan, width()));
             // The confirmation does not cover a topic that is promoted after the preview.
             (request.topics, request.all) = (names(&plan), false);
@@ -51,7 +51,7 @@ impl ReattachArgs {
         let what = format!("delete promoted topics of link {} and copy them again", self.name);
         call.pass(&self.change, &what, Risk::Final(&self.name))?;
         request.dry_run = self.change.dry_run;
-        let done = client.reattach(&self.name, &request).await?;
+        let done = client.send(&REATTACH, [&self.name], &request).await?;
         render_response(&self.common, "Reattachment", &done, |width| render(&done, width), || names(&done))
     }
 }

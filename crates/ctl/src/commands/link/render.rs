@@ -2,8 +2,8 @@
 
 use chronik_admin_types::v1::{LinkAnswer, LinkInfo, LinkView, Links, NotCopied};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{bytes, count, duration, grouped};
 
 use crate::support::call::render_response;
 use crate::support::table::{facts, known, missing, number, prose, quantity, render, text, word};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use chronik_admin_types::v1::{LinkConnection, LinkSasl, LinkTls};
 use chronik_common::admin::command::CommandError;
-use chronik_common::pem;
+use chronik_tls::pem;
 use clap::Args;
 
 use crate::support::call::Call;

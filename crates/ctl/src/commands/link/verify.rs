@@ -8,12 +8,13 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
-    CompareLinkRequest, LinkComparison, LinkVerdict, LinkVerification, LinkedTopicView, VerifyLinkRequest,
+    COMPARE_LINK, CompareLinkRequest, DESCRIBE_LINK, LIST_LINKS, LIST_TOPICS, LinkComparison, LinkVerdict,
+    LinkVerification, LinkedTopicView, VERIFY_LINK, VerifyLinkRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, line};
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{count, grouped};
 use clap::Args;
 use futures::{StreamExt, stream};
 
@@ -118,13 +119,19 @@ impl VerifyArgs {
     async fn select(&self, client: &AdminClient) -> Result<Vec<Selection>, CommandError> {
         let links = match &self.name {
             Some(name) => vec![name.clone()],
-            None => client.links().await?.links.into_iter().map(|link| link.name).collect(),
+            None => client
+                .fetch_current(&LIST_LINKS, [], &[])
+                .await?
+                .links
+                .into_iter()
+                .map(|link| link.name)
+                .collect(),
         };
         let existing: BTreeSet<_> =
-            client.topics(false).await?.topics.into_iter().map(|it| it.topic).collect();
+            client.fetch(&LIST_TOPICS, [], &[]).await?.topics.into_iter().map(|it| it.topic).collect();
         let mut selected = Vec::new();
         for link in links {
-            let mut topics = client.link_info(&link).await?.topics;
+            let mut topics = client.fetch_current(&DESCRIBE_LINK, [&link], &[]).await?.topics;
             // A promoted topic may have been deleted since.
             topics.retain(|it| {
                 existing.contains(&it.topic) && (self.topics.is_empty() || self.topics.contains(&it.topic))
@@ -166,7 +173,10 @@ impl Verifier<'_> {
         let (topic, partition) = self.partitions[at];
         let (mut request, mut counted) = (VerifyLinkRequest { partition, run: None }, 0);
         loop {
-            let so_far = self.client.verify_link(topic, &request).await?;
+            let so_far = self
+                .client
+                .send_with_query(&VERIFY_LINK, [topic], &[("partial", "true".to_owned())], &request)
+                .await?;
             self.compared_records.fetch_add(so_far.records.saturating_sub(counted), Relaxed);
             self.finished_partitions.fetch_add(so_far.done.into(), Relaxed);
             counted = counted.max(so_far.records);
@@ -186,7 +196,7 @@ impl Verifier<'_> {
     async fn compare_rest(&self, link: &str, topics: Vec<String>) -> Result<LinkComparison, AdminError> {
         let mut request = CompareLinkRequest { topics, run: None };
         loop {
-            let so_far = self.client.compare_link(link, &request).await?;
+            let so_far = self.client.send(&COMPARE_LINK, [link], &request).await?;
             let Some(progress) = so_far.progress else { return Ok(so_far) };
             self.line.show(&progress.step);
             request.run = Some(progress.run);

@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes};
+use chronik_admin_types::v1::{CAN_STOP_NODE, CAN_STOP_NODES, CanStopNodes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{line, width};
 use chronik_util::input::seconds;
+use chronik_util::screen::{line, width};
 use clap::Args;
 use tokio::time::sleep;
 
@@ -81,7 +81,7 @@ impl CanStopArgs {
 
     async fn query(&self, client: &AdminClient) -> Result<CanStopNodes, AdminError> {
         if let Some(id) = self.single() {
-            return client.can_stop(id).await.map(Into::into);
+            return client.fetch(&CAN_STOP_NODE, [&id.to_string()], &[]).await.map(Into::into);
         }
         let nodes = self.node_id.iter().map(|id| ("nodes", id.to_string()));
         let query: Vec<_> = nodes.chain(self.rack.iter().map(|rack| ("rack", rack.clone()))).collect();

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
+use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::{LIST_NODES, NodeInfo, NodeView};
-use chronik_common::admin::NodeState;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, duration};
+use chronik_util::units::{bytes, duration};
 use clap::{Args, ValueEnum};
 
 use crate::support::call::{Call, help_end, render_response};

@@ -9,14 +9,14 @@ pub(crate) mod settings;
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{DrainAnswer, DrainRequest, NodeView};
+use chronik_admin_types::v1::{DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, NodeView, UNDRAIN_NODE};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
 };
-use chronik_common::admin::units::{bytes, count, duration, grouped};
-use chronik_common::screen::line;
 use chronik_util::input::seconds;
+use chronik_util::screen::line;
+use chronik_util::units::{bytes, count, duration, grouped};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 use tokio::time::sleep;
@@ -151,7 +151,7 @@ impl NodeCommand {
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let node = client.node(self.node_id).await?;
+        let node = client.fetch(&DESCRIBE_NODE, [&self.node_id.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let body = Body { node: &node };
         let traffic = Excerpt::fetch(&client, &self.common, vec![("node", node.node_id.to_string())]).await;
@@ -173,7 +173,7 @@ impl DrainArgs {
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
         let request = DrainRequest { dry_run, reason: self.change.intent.reason.clone() };
-        let drained = client.drain(self.node_id, &request).await?;
+        let drained = client.send(&DRAIN_NODE, [&self.node_id.to_string()], &request).await?;
         let (stage, exit_code) = if !drained.blocked_on.is_empty() {
             (if dry_run { Stage::Planned } else { Stage::Moving }, BLOCKED)
         } else if dry_run {
@@ -196,7 +196,7 @@ impl DrainArgs {
         let leads_nothing = async {
             let mut shown = None;
             loop {
-                match client.node(self.node_id).await {
+                match client.fetch(&DESCRIBE_NODE, [&self.node_id.to_string()], &[]).await {
                     Ok(node) if node.leaders == 0 => return Ok(0),
                     Ok(node) if shown == Some(node.leaders) => {}
                     Ok(NodeView { node_id, leaders, .. }) => {
@@ -228,7 +228,7 @@ impl UndrainArgs {
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
         let request = DrainRequest { dry_run, reason: self.change.intent.reason };
-        let undrained = client.undrain(self.node_id, &request).await?;
+        let undrained = client.send(&UNDRAIN_NODE, [&self.node_id.to_string()], &request).await?;
         let stage = if dry_run { Stage::Planned } else { Stage::Moving };
         let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };
         show_drain(&self.common, &undrained, stage, exit_code)
@@ -340,7 +340,7 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
 #[cfg(test)]
 mod tests {
     use chronik_admin_types::v1::{LeadershipMove, NodeInfo};
-    use chronik_common::admin::{BlockedOn, NodeState};
+    use chronik_admin_types::{BlockedOn, NodeState};
 
     use super::*;
     use crate::support::table::at_each_width;

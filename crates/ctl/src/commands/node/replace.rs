@@ -4,13 +4,17 @@
 //!
 //! Must never: remove a node that is running, or before its successor has joined.
 
-use chronik_admin_types::v1::{NodeReplacement, ReplaceNodeRequest, ReplacementState};
-use chronik_common::HostPort;
+use chronik_admin_types::v1::{
+    ADD_NODE, LIST_NODES, NODE_REPLACEMENT, NodeReplacement, REMOVE_NODE, REPLACE_NODE, ReplaceNodeRequest,
+    ReplacementState,
+};
+use chronik_admin_types::{AddNodeRequest, NodeState, RemoveNodeRequest};
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
-use chronik_common::admin::units::count;
-use chronik_common::admin::{AddNodeRequest, AdminClient, NodeState, Proposal, RemoveNodeRequest};
-use chronik_common::screen::{hanging, width};
+use chronik_util::HostPort;
 use chronik_util::input::seconds;
+use chronik_util::screen::{hanging, width};
+use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -87,13 +91,15 @@ impl ReplaceArgs {
             return self.report(call, &replacement, None);
         }
         let request = self.request(false);
-        retried(|| client.replace_node(id, &request)).await?;
+        retried(|| async { client.send(&REPLACE_NODE, [&id.to_string()], &request).await }).await?;
         call.target.announce(console);
         if let Some(invitation) = self.invitation(&client).await? {
-            retried(|| client.add_node(&invitation)).await?;
+            retried(|| client.send(&ADD_NODE, [], &invitation)).await?;
         }
         let poll = async || {
-            replacement = retried(|| client.node_replacement(id)).await?;
+            replacement =
+                retried(|| async { client.fetch_current(&NODE_REPLACEMENT, [&id.to_string()], &[]).await })
+                    .await?;
             self.advance(&client, &replacement).await
         };
         let stopped = follow(console, self.timeout, poll).await?;
@@ -107,9 +113,11 @@ impl ReplaceArgs {
     /// Lets the cluster check the replacement without changing anything.
     async fn check(&self, client: &AdminClient) -> Result<NodeReplacement, CommandError> {
         let request = self.request(true);
-        let plan = retried(|| client.replace_node(self.node_id, &request)).await?;
+        let plan =
+            retried(|| async { client.send(&REPLACE_NODE, [&self.node_id.to_string()], &request).await })
+                .await?;
         if let Some(invitation) = self.invitation(client).await? {
-            retried(|| client.dry_run(Proposal::AddNode(&invitation))).await?;
+            retried(|| client.dry_run(&ADD_NODE, [], &invitation)).await?;
         }
         Ok(plan)
     }
@@ -117,8 +125,8 @@ impl ReplaceArgs {
     /// The request that invites the successor; `None` if it needs no invitation.
     async fn invitation(&self, client: &AdminClient) -> Result<Option<AddNodeRequest>, CommandError> {
         let Some(node_id) = self.successor else { return Ok(None) };
-        let nodes = retried(|| client.node_views()).await?;
-        let state = nodes.iter().find(|node| node.node_id == node_id).map(|node| node.state);
+        let mut nodes = retried(|| client.fetch(&LIST_NODES, [], &[])).await?.into_views();
+        let state = nodes.find(|node| node.node_id == node_id).map(|node| node.state);
         match (state, self.kafka.clone(), self.wal.clone(), self.raft.clone()) {
             (None | Some(NodeState::Invited), Some(kafka_addr), Some(wal_addr), Some(raft_addr)) => {
                 let (admin_addr, reason) = (self.admin_addr.clone(), self.change.intent.reason.clone());
@@ -154,9 +162,8 @@ impl ReplaceArgs {
             return Ok(None);
         }
         if let Some(new) = self.successor {
-            let nodes = retried(|| client.node_views()).await?;
-            if !nodes.iter().any(|node| node.node_id == new && node.alive && node.state == NodeState::Active)
-            {
+            let mut nodes = retried(|| client.fetch(&LIST_NODES, [], &[])).await?.into_views();
+            if !nodes.any(|node| node.node_id == new && node.alive && node.state == NodeState::Active) {
                 return Ok(start(new));
             }
             if replacement.is_member {
@@ -165,7 +172,7 @@ impl ReplaceArgs {
                 let reason = self.change.intent.reason.clone();
                 let removal =
                     RemoveNodeRequest { node_id: self.node_id, force: true, dry_run: false, reason };
-                retried(|| client.remove_node(&removal)).await?;
+                retried(|| client.send(&REMOVE_NODE, [], &removal)).await?;
                 return Ok(rebuilding);
             }
         }

@@ -2,11 +2,11 @@
 //!
 //! It restarts nothing. Whether a node may be stopped is checked when its turn comes, by `node can-stop`.
 
-use chronik_admin_types::v1::NodeView;
-use chronik_common::CommandLine;
+use chronik_admin_types::v1::{LIST_NODES, NodeView};
+use chronik_admin_types::{NodeState, Role};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::{NodeState, Role};
-use chronik_common::screen::line;
+use chronik_util::CommandLine;
+use chronik_util::screen::line;
 use clap::Args;
 use serde::Serialize;
 
@@ -43,7 +43,7 @@ struct Step {
 impl RestartPlanArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let nodes = client.node_views().await?;
+        let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
         call.warn_if_stale(&client);
         let plan = Plan { steps: steps(&nodes, |words| call.session.command(words, &self.common)) };
         let names = || plan.steps.iter().map(|step| step.node_id.to_string()).collect();

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::v1::{LIST_NODES, LIST_OPERATIONS, REMOVE_NODE};
 use chronik_admin_types::ErrorCode::OperationRunning;
+use chronik_admin_types::{OperationView, RemoveNodeRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
-use chronik_common::admin::{AdminClient, AdminError, OperationView, RemoveNodeRequest};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
 use clap::Args;
 use serde::Serialize;
@@ -99,14 +101,14 @@ impl ScaleDownArgs {
     }
 
     async fn check_reachable(&self, call: &Call<'_>) -> Result<(), CommandError> {
-        call.client(&self.common)?.node_views().await?;
+        call.client(&self.common)?.fetch(&LIST_NODES, [], &[]).await?;
         Ok(())
     }
 
     /// Returns the highest id that is to be removed. The responding node may still list the last one that was
     /// `removed`.
     async fn next_node(&self, client: &AdminClient, removed: &[i32]) -> Result<Option<i32>, AdminError> {
-        let ids = retried(|| client.node_views()).await?.into_iter().map(|node| node.node_id);
+        let ids = retried(|| client.fetch(&LIST_NODES, [], &[])).await?.into_views().map(|node| node.node_id);
         Ok(ids.filter(|id| *id > self.highest && removed.last() != Some(id)).max())
     }
 
@@ -119,9 +121,12 @@ impl ScaleDownArgs {
         let (dry_run, reason) = (self.change.dry_run, self.change.intent.reason.clone());
         let request = RemoveNodeRequest { node_id, force: false, dry_run, reason };
         loop {
-            match retried(|| client.remove_node(&request)).await {
-                Err(AdminError::Refused { problem, .. }) if problem.code == OperationRunning && !dry_run => {
-                    let operations = retried(|| client.operations()).await?.operations;
+            match retried(|| client.send(&REMOVE_NODE, [], &request)).await {
+                Err(AdminError::Refused { problem, .. })
+                    if problem.code == "operation_running" && !dry_run =>
+                {
+                    let operations =
+                        retried(|| client.fetch_current(&LIST_OPERATIONS, [], &[])).await?.operations;
                     match operations.into_iter().find(|operation| !operation.state.is_finished()) {
                         Some(running) => return Ok((running, false)),
                         None => sleep(RETRY_PAUSE).await,

@@ -3,13 +3,15 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{
-    AlterSettingsRequest, ChangedValue, LiveSettings, SettingsReport, settings_scope,
+    ALTER_SETTINGS, AlterSettingsRequest, ChangedValue, LIST_SETTINGS, LiveSettings, SettingsReport,
+    settings_scope,
 };
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::{AdminClient, units};
-use chronik_common::screen::{hanging, width};
 use chronik_config::{live, policy};
 use chronik_metadata::{built_in, default_names, defaulted_by};
+use chronik_util::screen::{hanging, width};
+use chronik_util::units;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
 use crate::support::call::{Call, render_response};
@@ -33,7 +35,7 @@ pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
 }
 
 pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
-    let live = call.client(common)?.live_settings().await?;
+    let live = call.client(common)?.fetch_current(&LIST_SETTINGS, [], &[]).await?;
     let names = || live.settings.iter().map(|setting| setting.name.clone()).collect();
     render_response(common, "LiveSettings", &live, |width| render_list(&live, width), names)
 }
@@ -61,7 +63,7 @@ pub(crate) async fn alter(
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
     let what = format!("change the settings of {}", settings_scope(node_id));
     let dry_run = async |client: &AdminClient| {
-        let plan = client.change_settings(&request).await?;
+        let plan = client.send(&ALTER_SETTINGS, [], &request).await?;
         let deletes_records = plan
             .effect
             .as_ref()
@@ -75,7 +77,7 @@ pub(crate) async fn alter(
         call.pass(&change, &what, Risk::Harmless)?;
     }
     request.dry_run = change.dry_run;
-    let done = client.change_settings(&request).await?;
+    let done = client.send(&ALTER_SETTINGS, [], &request).await?;
     let names = || done.changes.iter().map(|value| value.name.clone()).collect();
     let losses = if has_policy && done.effect.is_none() {
         preview::later_losses(&client.hazards())

@@ -1,8 +1,8 @@
 //! `topic list`: the topics with their state, size, rate and last uses.
 
-use chronik_admin_types::v1::{TOPIC_USAGE, TopicView, Topics};
+use chronik_admin_types::v1::{LIST_TOPICS, TOPIC_USAGE, TopicView, Topics};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
-use chronik_common::admin::units::bytes;
+use chronik_util::units::bytes;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
@@ -65,7 +65,8 @@ impl ListArgs {
             return undelete::list(call, &self.common, &self.matching).await;
         }
         let client = call.client(&self.common)?;
-        let mut all = client.topics(self.internal).await?;
+        let query = self.internal.then(|| ("internal", "true".to_owned()));
+        let mut all = client.fetch(&LIST_TOPICS, [], query.as_slice()).await?;
         call.warn_if_stale(&client);
         all.topics.retain(|topic| self.matching.matches(&topic.topic));
         let sort =

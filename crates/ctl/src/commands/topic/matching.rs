@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest, Effect};
+use chronik_admin_types::v1::{ALTER_TOPIC, AlterTopicRequest, DELETE_TOPIC, DeleteTopicRequest, Effect};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, count};
+use chronik_util::units::{bytes, count};
 
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::Call;
@@ -25,7 +25,7 @@ pub(super) async fn alter(
     let send = async |topic: &str, dry_run| {
         let reason = change.intent.reason.clone();
         let request = AlterTopicRequest { partitions, config: config.clone(), dry_run, reason };
-        let alter = async |client: &AdminClient| client.alter_topic(topic, &request).await;
+        let alter = async |client: &AdminClient| client.send(&ALTER_TOPIC, [topic], &request).await;
         let (plan, hazards) = client.with_hazards(alter).await?;
         let mut parts: Vec<_> = plan.changes.iter().map(ToString::to_string).collect();
         if parts.is_empty() {
@@ -56,7 +56,7 @@ pub(super) async fn delete(
     let send = async |topic: &str, dry_run| {
         let request =
             DeleteTopicRequest { dry_run, for_good: permanent, reason: change.intent.reason.clone() };
-        let plan = client.delete_topic(topic, &request).await?;
+        let plan = client.send(&DELETE_TOPIC, [topic], &request).await?;
         Ok(plan.effect.as_ref().map_or(plan.message, summary))
     };
     let verb = if permanent { "permanently delete" } else { "delete" };

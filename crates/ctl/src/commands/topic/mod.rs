@@ -13,13 +13,14 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 
 use chronik_admin_types::v1::{
-    AlterTopicRequest, CreateTopicRequest, DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_USAGE,
-    TopicAlteration, TopicAnswer, TopicDetail,
+    ALTER_TOPIC, AlterTopicRequest, CREATE_TOPIC, CreateTopicRequest, DELETE_TOPIC, DESCRIBE_TOPIC,
+    DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_CLIENTS, TOPIC_USAGE, TopicAlteration,
+    TopicAnswer, TopicDetail,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, grouped};
-use chronik_common::screen::width;
+use chronik_util::screen::width;
+use chronik_util::units::{bytes, grouped};
 use clap::{Args, Subcommand};
 
 use self::consume::ConsumeArgs;
@@ -251,7 +252,7 @@ impl TopicCommand {
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let topic = client.topic(&self.topic).await?;
+        let topic = client.fetch(&DESCRIBE_TOPIC, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
         let (traffic, uses) = tokio::join!(
             Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]),
@@ -267,7 +268,7 @@ impl DescribeArgs {
 impl ClientsArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
-        let response = client.topic_clients(&self.topic).await?;
+        let response = client.fetch(&TOPIC_CLIENTS, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
         let names = || response.clients.iter().map(|client| client.client_id.clone()).collect();
         render_response(
@@ -292,7 +293,7 @@ impl CreateArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let created = client.create_topic(&request).await?;
+        let created = client.send(&CREATE_TOPIC, [], &request).await?;
         if request.replication_factor == Some(2) {
             call.session.console.note(
                 "warning: unlike in Kafka, a partition with two replicas stops if either fails. Use three.",
@@ -340,7 +341,7 @@ pub(crate) async fn alter(
     // To add partitions deletes nothing, but it can stop a Streams application, and it cannot be undone.
     let needs_consent = affected.affects_any() || (partitions.is_some() && !affected.affects_none());
     let dry_run = async |client: &AdminClient| {
-        let plan = client.alter_topic(topic, &request).await?;
+        let plan = client.send(&ALTER_TOPIC, [topic], &request).await?;
         let mut text = effect::render_effect(&plan, width());
         // The dry run names the known dependants itself.
         text.extend(
@@ -354,7 +355,7 @@ pub(crate) async fn alter(
         preview::review(call, &client, &change, &what, dry_run).await?;
     }
     request.dry_run = change.dry_run;
-    let report = done(common, "TopicAltered", &client.alter_topic(topic, &request).await?)?;
+    let report = done(common, "TopicAltered", &client.send(&ALTER_TOPIC, [topic], &request).await?)?;
     Ok(undo::with_hint(report, call, &client, common))
 }
 
@@ -367,13 +368,13 @@ impl DeleteArgs {
         let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
         let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
         if call.decides(&self.change) {
-            let plan = client.delete_topic(topic, &request).await?;
+            let plan = client.send(&DELETE_TOPIC, [topic], &request).await?;
             call.session.console.note(&effect::render_effect(&plan, width()));
         }
         let what = format!("delete topic {topic} and all its records");
         call.pass(&self.change, &what, Risk::Final(topic))?;
         request.dry_run = self.change.dry_run;
-        done(&self.common, "TopicDeleted", &client.delete_topic(topic, &request).await?)
+        done(&self.common, "TopicDeleted", &client.send(&DELETE_TOPIC, [topic], &request).await?)
     }
 }
 

@@ -11,13 +11,12 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
+use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
-use chronik_admin_types::v1::{NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
-use chronik_common::admin::units::{count, grouped};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::now_ms;
-use chronik_util::input;
+use chronik_util::units::{count, grouped};
+use chronik_util::{input, now_ms};
 use clap::{Args, value_parser};
 use serde::Serialize;
 
@@ -286,7 +285,7 @@ impl<'a> ExpiryCheck<'a> {
         let mut retention = Ok(None);
         // Only JSON lines have timestamps.
         if args.lines.format == LineFormat::Json {
-            let topic = client.topic(&args.topic).await;
+            let topic = client.fetch(&DESCRIBE_TOPIC, [&args.topic], &[]).await;
             retention = topic.map(|topic| Retention::of(&topic.config)).map_err(|error| cause(&error));
         }
         Self { call, args, retention, is_confirmed: false, written: 0 }

@@ -1,9 +1,11 @@
 //! `topic purge`: erases a deleted topic from all disks and the archive, and waits for their confirmation.
 
-use chronik_admin_types::v1::{EraseTopicRequest, ErasureState, TopicErasure, TopicErasures};
+use chronik_admin_types::v1::{
+    ERASE_TOPIC, EraseTopicRequest, ErasureState, TOPIC_ERASURES, TopicErasure, TopicErasures,
+};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::screen::{hanging, width};
 use chronik_util::input::seconds;
+use chronik_util::screen::{hanging, width};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -40,8 +42,9 @@ impl PurgeArgs {
         let (client, console) = (call.client(&self.common)?, call.session.console);
         let request = |dry_run| EraseTopicRequest { dry_run, reason: self.change.intent.reason.clone() };
         let (client, topic) = (&client, &self.topic);
-        let erase =
-            |dry_run| retried(move || async move { client.erase_topic(topic, &request(dry_run)).await });
+        let erase = |dry_run| {
+            retried(move || async move { client.send(&ERASE_TOPIC, [topic], &request(dry_run)).await })
+        };
         if call.decides(&self.change) {
             console.note(&describe(&erase(true).await?, width()));
         }
@@ -51,7 +54,7 @@ impl PurgeArgs {
         let mut stopped = None;
         if !self.change.dry_run {
             let poll = async || {
-                let current = retried(|| client.topic_erasures(&self.topic)).await?;
+                let current = retried(|| client.fetch_current(&TOPIC_ERASURES, [&self.topic], &[])).await?;
                 erasures = TopicErasures { warning: erasures.warning.take(), ..current };
                 let unfinished = erasures.topics.iter().find(|topic| topic.state == ErasureState::Erasing);
                 Ok(unfinished.map(|topic| format!("Erasing: waiting for {}", awaited(&erasures, topic))))

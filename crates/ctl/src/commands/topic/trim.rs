@@ -1,10 +1,10 @@
 //! `topic trim`: deletes the oldest records of a topic.
 
-use chronik_admin_types::v1::{TrimTopicAnswer, TrimTopicRequest};
-use chronik_common::CommandLine;
+use chronik_admin_types::v1::{TRIM_TOPIC, TrimTopicAnswer, TrimTopicRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::{bytes, count};
-use chronik_common::screen::{line, paragraph, width};
+use chronik_util::CommandLine;
+use chronik_util::screen::{line, paragraph, width};
+use chronik_util::units::{bytes, count};
 use clap::Args;
 
 use crate::support::call::{Call, help_end, render_response};
@@ -58,14 +58,14 @@ impl TrimArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = client.trim_topic(&self.topic, &request).await?;
+            let plan = client.send(&TRIM_TOPIC, [&self.topic], &request).await?;
             call.session.console.note(&describe(&plan, width()));
         }
         let what =
             format!("delete records of topic {}{}", self.topic, time::phrase("before", self.before_time));
         call.pass(&self.change, &what, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let trimmed = client.trim_topic(&self.topic, &request).await?;
+        let trimmed = client.send(&TRIM_TOPIC, [&self.topic], &request).await?;
         let table = |width| {
             let mut out = describe(&trimmed, width);
             if trimmed.records > 0 && trimmed.can_undelete && !trimmed.dry_run {

@@ -1,6 +1,6 @@
 //! `topic undelete` and `topic list --deleted`: brings deleted topics back, and deleted records, as long as they are kept.
 
-use chronik_admin_types::v1::{DeletedTopics, UndeleteTopicRequest};
+use chronik_admin_types::v1::{DELETED_TOPICS, DeletedTopics, UNDELETE_TOPIC, UndeleteTopicRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use clap::Args;
 
@@ -51,7 +51,7 @@ impl UndeleteArgs {
             dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
-        let back = client.undelete_topic(&self.topic, &request).await?;
+        let back = client.send(&UNDELETE_TOPIC, [&self.topic], &request).await?;
         let describe = |width| effect::render_effect(&back, width);
         render_response(&self.common, "TopicUndeleted", &back, describe, || vec![back.topic.clone()])
     }
@@ -64,7 +64,7 @@ pub(crate) async fn list(
     matching: &MatchArgs,
 ) -> Result<Report, CommandError> {
     let client = call.client(common)?;
-    let mut deleted = client.deleted_topics().await?;
+    let mut deleted = client.fetch(&DELETED_TOPICS, [], &[]).await?;
     deleted.topics.retain(|topic| matching.matches(&topic.topic));
     call.warn_if_stale(&client);
     let names = || deleted.topics.iter().map(|topic| topic.topic.clone()).collect();

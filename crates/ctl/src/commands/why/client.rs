@@ -5,9 +5,9 @@
 use chronik_admin_types::v1::{Application, ClientActivity, ClientVitals, LIST_CLIENTS, ProduceLatency};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::ids;
-use chronik_common::admin::units::{bytes, count, duration, seconds_between};
-use chronik_common::now_ms;
-use chronik_common::screen::{hanging, line};
+use chronik_util::now_ms;
+use chronik_util::screen::{hanging, line};
+use chronik_util::units::{bytes, count, duration, seconds_between};
 
 use crate::support::call::{Call, render_response};
 use crate::support::vitals::{self, gaps, period, rate};

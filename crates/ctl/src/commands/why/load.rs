@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use chronik_admin_types::v1::{
     ClientActivity, IsolationLevel, ReadRecordsRequest, RecordBytes, RecordOffsetsRequest, RecordView,
 };
-use chronik_common::admin::units::{bytes, count};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::record_text::escaped;
-use chronik_common::screen::hanging;
+use chronik_util::screen::hanging;
+use chronik_util::units::{bytes, count};
 use serde::Serialize;
 
 use crate::support::call::Call;

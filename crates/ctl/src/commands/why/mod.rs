@@ -6,14 +6,14 @@ mod load;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    ConnectionList, DESCRIBE_GROUP, GroupInfo, Moment, TIMELINE, TimelinePage, partition_named,
+    ConnectionList, DESCRIBE_GROUP, GroupInfo, LIST_CONNECTIONS, Moment, TIMELINE, TimelinePage,
+    partition_named,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::explain::{explain_share, explain_stuck};
-use chronik_common::admin::units::count;
-use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::hanging;
-use chronik_common::{CommandLine, now_ms};
+use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
+use chronik_util::screen::hanging;
+use chronik_util::units::count;
+use chronik_util::{CommandLine, now_ms};
 use clap::Args;
 use serde::Serialize;
 
@@ -162,7 +162,8 @@ async fn group_state(client: &AdminClient, name: &str) -> Result<Option<GroupInf
 async fn busiest_consumers(client: &AdminClient, group: &str) -> Option<ConnectionList> {
     let query =
         [("group", group.to_owned()), ("sort", "busy".to_owned()), ("limit", MAX_CONSUMERS.to_string())];
-    let listed = tokio::time::timeout(GROUP_TIMEOUT, client.list_connections(&query)).await;
+    let listed =
+        tokio::time::timeout(GROUP_TIMEOUT, client.fetch_current(&LIST_CONNECTIONS, [], &query)).await;
     listed.ok()?.ok().filter(|listed| listed.total > 0)
 }
 

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use chronik_common::HostPort;
+use chronik_util::HostPort;
 
 /// The brokers to try, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]

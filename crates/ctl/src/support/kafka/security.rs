@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use chronik_client::{Login, Security, Tls};
-use chronik_common::pem;
+use chronik_tls::pem;
 use clap::{Args, ValueEnum};
 
 use crate::support::input::password_file;

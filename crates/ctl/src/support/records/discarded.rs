@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 
 use chronik_admin_types::v1::{DiscardedRange, IsolationLevel, ReadRecordsRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
+use chronik_util::units::count;
 
 use super::decode::{Parts, RecordDecoder};
 use super::print::{PrintArgs, Printer};

@@ -1,8 +1,8 @@
 //! Finds the records of `topic produce` that are older than the topic's retention. Pure.
 
 use chronik_admin_types::v1::TopicConfigEntry;
-use chronik_common::admin::units::duration;
 use chronik_log::write_time;
+use chronik_util::units::duration;
 
 use super::writer::Chunk;
 

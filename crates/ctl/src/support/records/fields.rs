@@ -8,9 +8,9 @@
 use std::sync::Arc;
 
 use chronik_admin_types::v1::{JsonField, RecordView};
-use chronik_common::admin::units::count;
 use chronik_schema::Decoder;
 use chronik_schema::search::{self, Condition, NotCompared};
+use chronik_util::units::count;
 use serde::Serialize;
 
 /// How many different reasons are counted separately.

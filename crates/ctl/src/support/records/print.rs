@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_common::admin::command::{CommandError, Output};
 use chronik_common::record_text::{escaped, hex};
-use chronik_common::screen::visible;
+use chronik_util::screen::visible;
 use clap::Args;
 use jiff::Timestamp;
 use serde::Serialize;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{SkippedOffsets, ranges};
-use chronik_common::admin::units::{bytes, count};
+use chronik_util::units::{bytes, count};
 use serde::Serialize;
 
 use super::fields::Uncompared;

@@ -7,11 +7,11 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     Event, EventKind, GroupSummary, HealthReport, NodeView, PartitionState, PartitionView, Snapshot, Verdict,
     numbers as indexes,
 };
-use chronik_common::admin::OperationView;
 
 use super::numbers::cores;
 use super::{Measure, Past};

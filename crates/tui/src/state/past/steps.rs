@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::mem::size_of;
 use std::sync::Arc;
 
+use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{Delta, HealthReport, NodeView, PartitionState, PartitionView, Snapshot};
-use chronik_common::admin::OperationView;
 
 use super::series::{DAY_MS, DAY_STEP_MS};
 

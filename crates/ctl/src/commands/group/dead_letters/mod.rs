@@ -12,14 +12,14 @@ use chronik_admin_types::v1::{
     RecordOffsetsRequest, RedeliverLettersRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_common::admin::units::count;
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_common::screen::{hanging, visible, width};
+use chronik_util::screen::{hanging, visible, width};
+use chronik_util::units::count;
 use clap::Args;
 use serde::Serialize;
 
 use super::offsets::DRY_RUN_NOTE;
-use super::selection::SelectionArgs;
+use super::selection::{SelectionArgs, discarded_records};
 use crate::support::INCOMPLETE;
 use crate::support::call::{Call, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -132,7 +132,7 @@ struct Pass<'a> {
 impl Pass<'_> {
     async fn run(self) -> Result<Summary, AdminError> {
         let (client, group, filter) = (self.client, &self.selection.group, self.selection.filter());
-        let list = client.discarded_records(group, &filter, 1).await?;
+        let list = discarded_records(client, group, &filter, 1).await?;
         let is_list_whole = list.unlisted == 0 && list.unavailable.is_empty();
         let request = RecordOffsetsRequest { at_ms: filter.since_ms, ..RecordOffsetsRequest::default() };
         let log = client.record_offsets(self.topic, &request).await?;

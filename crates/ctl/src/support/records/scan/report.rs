@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use chronik_admin_types::Envelope;
 use chronik_admin_types::v1::SearchFilter;
-use chronik_common::admin::Envelope;
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::units::{bytes, count};
+use chronik_util::units::{bytes, count};
 
 use super::{Cursor, Scan};
 use crate::support::records::notify;
