@@ -85,11 +85,11 @@ def test_connections_in_a_terminal_and_with_a_node_down(running, tmp_path):
         connected(third, "app-" + "x" * 20_000) as long,
         prompt(running, tmp_path) as terminal,
     ):
-        listed = client_list(running, "--client-id", "app-", "--sort", "requests", "--host", "127.0.0.1")["connections"]
+        listed = client_list(running, "--client-id", "app-", "--sort", "requests", "--ip", "127.0.0.1")["connections"]
         summary = [(found["node_id"], found["requests"], len(found["client_id"])) for found in listed]
         assert summary == [(1, 3, 10), (2, 2, 16), (3, 1, 250)]
         known = literals(running, tmp_path) | {str(port): str(40001 + n) for n, port in enumerate((orders, billing, long))}
-        lines = ["--client-id app- --sort node", "--client-id app- --sort requests --limit 1", "--host 10.0.0.1"]
+        lines = ["--client-id app- --sort node", "--client-id app- --sort requests --limit 1", "--ip 10.0.0.1"]
         shots = [ask(terminal, f"client list {line}") for line in lines]
         third.kill()
         shots.append(ask(terminal, "client list --node 3"))

@@ -121,7 +121,7 @@ def test_a_new_name_needs_the_right_to_read_records(nodes, topic, tmp_path):
 
 def test_a_restore_directs_letters_to_an_existing_topic_only_with_rights_to_records(nodes, archived, tmp_path):
     queues.configure({"bootstrap.servers": nodes.bootstrap}, "visitors", {TOPIC_NAME: "dlq.local"})
-    restore = ("restore", "--all", "--cluster", nodes.status()["cluster_id"], "--dry-run", "-o", "json")
+    restore = ("restore", "--all", "--cluster-id", nodes.status()["cluster_id"], "--dry-run", "-o", "json")
     with clusters.Cluster(1, settings=archived) as other:
         checker.create(other, "dlq.local", 1, 1, OPT_IN)
         key = operator_key(other, tmp_path / "reader", "--allow", "records:read")
@@ -141,7 +141,7 @@ def test_a_topic_of_another_cluster_needs_the_right_to_read_records(nodes, archi
     if not has_acls:
         acl(nodes, "create", "owner", "read", "--topic", topic)
     checker.create(nodes, topic, 1, 1)
-    restore = ("restore", topic, "--cluster", nodes.status()["cluster_id"], "--yes", *["--accept-exposure"] * (not has_acls))
+    restore = ("restore", topic, "--cluster-id", nodes.status()["cluster_id"], "--yes", *["--accept-exposure"] * (not has_acls))
     with clusters.Cluster(1, settings=archived if has_acls else {"object_store": archived["object_store"]}) as other:
         node, plain = other.any_node(), operator_key(other, tmp_path / "plain")
         reader = operator_key(other, tmp_path / "reader", "--allow", "records:read")

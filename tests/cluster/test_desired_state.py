@@ -135,7 +135,7 @@ def test_records_and_objects_are_deleted_only_when_confirmed(single, node, tmp_p
     prune = f"apply -f {file} --prune --cluster-id={cluster_id(node)}"
     ctl(node, prune, 2)
     for guard in ("read-only", "protected"):
-        assert run(single, tmp_path, f"context add {guard} --url http://{node.at('admin')} --{guard}").returncode == 0
+        assert run(single, tmp_path, f"context add {guard} --admin http://{node.at('admin')} --{guard}").returncode == 0
         guarded = run(single, tmp_path, f"{prune} --yes", CHRONIK_CONTEXT=guard)
         assert guarded.returncode == 2 and f"is {guard}" in guarded.stderr
     assert state(node) == before

@@ -182,7 +182,7 @@ def test_a_member_gets_its_partition_although_the_coordinator_stalls(topic, clie
         node, address = single.nodes[0], single.bootstrap
         with JavaMember(address, topic, topic) if client == "java" else Member(address, topic, [topic]) as member:
             until(lambda: len(member.holds) == 2, "the member has both partitions", SECONDS)
-            group(single, "pause", topic, "--topic", topic, "--partitions", "0", "--yes")
+            group(single, "pause", topic, "--topic", topic, "--partition", "0", "--yes")
             produce(single, topic, (0,), 1)
             group(single, "resume", topic)
             # The next heartbeat times out. Its response has the partition and a new epoch.

@@ -180,7 +180,7 @@ def test_a_deletion_of_records_is_audited_however_much_is_rejected(alone):
 def test_no_acl_is_stored_that_could_never_match(alone):
     def create(principal, host="*"):
         return alone.ctl(
-            "acl", "create", "--prepare", "--principal", principal, "--host", host, "--operation=read", "--topic=other", "--yes"
+            "acl", "create", "--prepare", "--principal", principal, "--ip", host, "--operation=read", "--topic=other", "--yes"
         )
 
     assert create("user:x", "::1").returncode == 0

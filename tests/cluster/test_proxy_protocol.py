@@ -65,7 +65,7 @@ def node():
         (node,) = cluster.nodes
         checker.create(cluster, "orders", replication=1)
         done = node.ctl(
-            "acl", "create", "--principal", "User:ANONYMOUS", "--host", ALLOWED, "--operation", "write", "--topic", "orders"
+            "acl", "create", "--principal", "User:ANONYMOUS", "--ip", ALLOWED, "--operation", "write", "--topic", "orders"
         )
         assert done.returncode == 0, done.stderr
         with Connection(node, b"", OTHER_HOST) as direct:

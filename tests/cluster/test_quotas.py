@@ -65,7 +65,7 @@ def test_clients_are_held_to_their_rate_alone_or_together_and_others_are_not(clu
     cluster.wait_in_sync(topic)
     alone = ("--entity-type", "clients", "--entity-name", "alone")
     configs(cluster, "--alter", *alone, "--add-config", f"producer_byte_rate={RATE}")
-    chronikctl(cluster, "set", "--client", "together", f"producer_byte_rate={RATE}")
+    chronikctl(cluster, "set", "--client-id", "together", f"producer_byte_rate={RATE}")
     told = configs(cluster, "--describe", "--entity-type", "clients")
     for name in ("alone", "together"):
         assert f"Quota configs for client-id '{name}' are producer_byte_rate={float(RATE)}" in told, told
@@ -97,6 +97,6 @@ def test_kafka_s_tool_and_ours_speak_of_the_same_quotas(cluster, entity, same, l
 @pytest.mark.smoke
 def test_a_producer_above_its_quota_is_throttled(cluster, topic):
     clients.CONFLUENT.run(cluster, "create", topic=topic, partitions=1, replication=3)
-    chronikctl(cluster, "set", "--client", topic, f"producer_byte_rate={RATE}")
+    chronikctl(cluster, "set", "--client-id", topic, f"producer_byte_rate={RATE}")
     until(lambda: Load(cluster, topic, topic, MESSAGES).result()[1], "a response has a throttle time", 90)
-    chronikctl(cluster, "delete", "--client", topic, "--yes")
+    chronikctl(cluster, "delete", "--client-id", topic, "--yes")

@@ -35,7 +35,7 @@ def test_a_lost_commit_is_reported(topic, damage):
             wait_archived(primary, topic)
             archive_commit(primary, store, "readers", topic, 2, RESET)
             archive_commit(primary, store, "others", topic, 5, "a later commit")
-            restore = ["restore", "--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+            restore = ["restore", "--all", "--cluster-id", primary.status()["cluster_id"], "--yes"]
         for name in objects_with(store, RESET):
             content, *rest = store.objects[name]
             if damage == "missing":

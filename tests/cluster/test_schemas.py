@@ -74,7 +74,7 @@ def run(single, registry, tmp_path):
 
     (tmp_path / "password").write_text(f"{PASSWORD}\n")
     flags = f"--schema-registry {registry.url} --schema-registry-user {USER} --schema-registry-password-file password"
-    run("context", "add", "test", "--url", f"http://{single.nodes[0].at('admin')}", *flags.split(), cwd=tmp_path)
+    run("context", "add", "test", "--admin", f"http://{single.nodes[0].at('admin')}", *flags.split(), cwd=tmp_path)
     return run
 
 

@@ -97,7 +97,7 @@ def test_a_restored_cluster_and_a_promoted_standby_deliver_the_backlog(topic):
             checker.create(primary, topic, 1, 1)
             leave_backlog(primary, topic)
             wait_archived(primary, topic)
-            lost = ["--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+            lost = ["--all", "--cluster-id", primary.status()["cluster_id"], "--yes"]
         with clusters.Cluster(1, settings=settings) as restored:
             assert linking.ctl(restored, "restore", *lost)["groups"] == 1
             assert_backlog(restored, topic)
@@ -130,7 +130,7 @@ def test_a_standby_keeps_its_state_if_the_store_fails_between_two_snapshots(topi
             earlier = set(store.objects)
             assert_backlog(primary, topic)
             wait_archived(primary, topic, 11)
-            lost = ["--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+            lost = ["--all", "--cluster-id", primary.status()["cluster_id"], "--yes"]
         later = set(store.objects) - earlier
         with clusters.Cluster(1, settings=settings) as standby:
             linking.ctl(standby, "restore", *lost, "--follow")

@@ -55,7 +55,7 @@ def test_a_running_consumer_is_paused_rewound_and_resumed(nodes, topic, client):
     produce(nodes, topic, (0, 1), 10)
     with JavaMember(nodes.bootstrap, topic, topic) if client == "java" else Member(nodes.bootstrap, topic, [topic]) as member:
         until(lambda: len(member.read) == 20 and committed(nodes, topic) == {0: 10, 1: 10}, "all is read and committed", SECONDS)
-        selection = ("--topic", topic, "--partitions", "0")
+        selection = ("--topic", topic, "--partition", "0")
         assert rejection(nodes, "reset-offsets", topic, "--to-earliest") == "group_not_empty"
         group(nodes, "reset-offsets", topic, *selection, "--to-earliest", "--live", "--dry-run")
         assert committed(nodes, topic) == {0: 10, 1: 10}

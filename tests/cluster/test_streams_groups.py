@@ -159,7 +159,7 @@ def test_a_restored_cluster_has_the_group(topic):
         with clusters.Cluster(1, settings=settings) as primary, connected(primary.nodes[0].address, topic) as c:
             join, name = run_application(c)
             until(lambda: linking.ctl(primary, "backup", "status", codes=[0, 10]).get("behind_ms") == 0, "all is archived", 90, 1)
-            lost = ["--all", "--cluster", primary.status()["cluster_id"], "--yes"]
+            lost = ["--all", "--cluster-id", primary.status()["cluster_id"], "--yes"]
         with clusters.Cluster(1, settings=settings) as restored:
             assert linking.ctl(restored, "restore", *lost)["groups"] == 1
             assert_continues(restored, join, name)

@@ -165,7 +165,7 @@ def test_a_deleted_topic_comes_back(shop, tmp_path):
             assert terminal.run(f"chronikctl {line}").endswith("[0]")
         undelete = "chronikctl topic undelete drafts"
         shots = [terminal.run(f"{undelete} --dry-run"), terminal.run(f"{undelete} --as sketches"), terminal.run(undelete)]
-        assert terminal.run("chronikctl topic delete sketches --for-good --yes").endswith("[0]")
+        assert terminal.run("chronikctl topic delete sketches --permanent --yes").endswith("[0]")
         keep("topic undelete", shots, literals(shop, tmp_path))
 
 
@@ -307,8 +307,8 @@ def test_a_protected_context_asks_before_a_change(shop, tmp_path):
     url = f"http://{shop.nodes[0].at('admin')}"
     with prompt(shop, tmp_path) as terminal:
         terminal.run("unset CHRONIK_ADMIN_URL")
-        add = f"chronikctl context add prod --url {url} --protected --colour red"
-        keep("context add", [terminal.run(add), terminal.run(f"chronikctl context add dev --url {url} --read-only")], known)
+        add = f"chronikctl context add prod --admin {url} --protected --colour red"
+        keep("context add", [terminal.run(add), terminal.run(f"chronikctl context add dev --admin {url} --read-only")], known)
         keep("context list", [ask(terminal, "context list")], known)
         keep("context show", [ask(terminal, "context show")], known)
         terminal.begin("chronikctl node undrain 2")

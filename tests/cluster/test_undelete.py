@@ -55,7 +55,7 @@ def test_another_topic_may_have_the_name_by_now(cluster, topic):
 def test_what_is_deleted_for_good_is_gone(cluster, topic):
     node = cluster.any_node()
     create(cluster, topic)
-    ctl(node, f"topic delete {topic} --for-good --yes")
+    ctl(node, f"topic delete {topic} --permanent --yes")
     assert topic not in deleted(node)
     assert f"there is no deleted topic '{topic}'" in node.ctl("topic", "undelete", topic).stderr
 

@@ -168,7 +168,7 @@ def test_trim_deletes_what_its_dry_run_shows(three, admin, topic):
     plan = ctl(node, f"topic trim {topic} --before-time 1h --dry-run")
     assert (plan["records"], plan["effect"]["groups"]) == (14, [{"group": topic, "records": 3}])
     assert rejected(node, f"topic trim {topic} --before-offset 5 --yes")[0] == "offset_out_of_range"
-    assert rejected(node, f"topic trim {topic} --before-offset 1 --partitions 0,2 --yes")[0] == "unknown_partition"
+    assert rejected(node, f"topic trim {topic} --before-offset 1 --partition 0,2 --yes")[0] == "unknown_partition"
     assert "future" in rejected(node, f"topic trim {topic} --before-time 2999-01-01 --yes")[1]
     assert log_starts(admin, topic) == [0, 0]
 
@@ -181,7 +181,7 @@ def test_trim_deletes_what_its_dry_run_shows(three, admin, topic):
     ctl(node, f"topic undelete {topic} --records")
     assert log_starts(admin, topic) == [0, 0]
 
-    assert ctl(node, f"topic trim {topic} --before-offset 12 --partitions 0 --yes")["records"] == 12
+    assert ctl(node, f"topic trim {topic} --before-offset 12 --partition 0 --yes")["records"] == 12
     assert ctl(node, f"topic trim {topic} --before-offset 3 --yes")["records"] == 3
     assert log_starts(admin, topic) == [12, 3]
 
@@ -411,7 +411,7 @@ def test_acls_are_restored_only_for_admins_and_only_if_they_changed(three, admin
         wait_acls(1)
     assert "User:alice" not in json.dumps(node.admin("/admin/v1/journal", key=operator, timeout=30))
 
-    ctl(node, f"quota set --client {topic} producer_byte_rate=1MB --reason confidential")
+    ctl(node, f"quota set --client-id {topic} producer_byte_rate=1MB --reason confidential")
     status, body = post(node, last(three, topic)["id"], operator)
     assert status == 200 and not any(secret in json.dumps(body) for secret in ("confidential", "bootstrap"))
 
@@ -432,7 +432,7 @@ def test_changes_show_their_effect_and_how_to_undo_them(three, admin, tmp_path):
         hint = altered.splitlines()[-2].strip()
         produce(three, "orders", 0, 10, age_ms=2 * HOUR_MS)
         declined = confirmed(hint, "n")
-        keep("topic trim", [confirmed("chronikctl topic trim orders --partitions 0 --before-offset 6")], known)
+        keep("topic trim", [confirmed("chronikctl topic trim orders --partition 0 --before-offset 6")], known)
         copied = confirmed("chronikctl group copy-offsets billing billing-v2")
         keep("group copy-offsets", [copied], known)
         again = copied.splitlines()[-2].strip()

@@ -1,6 +1,7 @@
 """The command lines of both programs: commands and flags from their help, exit codes and JSON output from running them."""
 
 import json
+import pathlib
 import re
 import subprocess
 import tempfile
@@ -29,7 +30,7 @@ topic alter scratch --partitions 2
 config set retention.ms=1000 --topic scratch
 topic delete scratch --yes
 topic undelete scratch --yes
-topic delete scratch --yes --for-good
+topic delete scratch --yes --permanent
 *topic describe unknown
 partition list
 partition describe orders-0
@@ -61,6 +62,8 @@ config view 1
 """
 # Commands of the round that version 2.6 ran without --yes. The upgrade step for scripts is to add it.
 NEED_YES = {"config set retention.ms=1000 --topic scratch", "topic alter scratch --partitions 2"}
+# The recorded command lines with a hidden alias that is deleted, and their present spelling. No other fact has a hidden alias.
+DELETED_ALIASES = {"output topic delete scratch --yes --for-good": "output topic delete scratch --yes --permanent"}
 
 
 def help_facts(program: str, words: list[str]) -> Iterator[str]:
@@ -93,23 +96,11 @@ def help_facts(program: str, words: list[str]) -> Iterator[str]:
             yield from help_facts(program, [*words, name])
 
 
-def respelled(program: str, fact: str) -> str:
-    """Returns a fact about a chronikctl command with each hidden alias replaced by the flag that the help shows.
-
-    The parser names that flag when it rejects a missing or an unexpected value. With --help, no command runs.
-    """
-    command = re.match(r"command chronikctl((?: [a-z-]+)*?) (?:flag|requires) ", fact)
-    if not command:
-        return fact
-
-    def shown(flag: re.Match[str]) -> str:
-        for misuse in (flag[0], f"{flag[0]}=x"):
-            done = subprocess.run([program, *command[1].split(), misuse, "--help"], capture_output=True, text=True, check=False)
-            if named := re.search(r"(?:a value is required|unexpected value 'x') for '(--[\w-]+)", done.stderr):
-                return named[1]
-        return flag[0]
-
-    return re.sub(r"--[\w-]+", shown, fact)
+def recorded(recording: pathlib.Path) -> Iterator[str]:
+    """Yields the facts of a recording, with the present spelling for each of `DELETED_ALIASES`."""
+    for fact in recording.read_text().splitlines():
+        subject, colon, rest = fact.partition(":")
+        yield DELETED_ALIASES.get(subject, subject) + colon + rest
 
 
 def entries(section: str, beginning: str) -> list[str]:
@@ -153,7 +144,7 @@ def output_facts(cluster: Any) -> Iterator[str]:
     yield from output("*config view --config", str(node.config))
     yield from output("key create spare --role read")
     yield from output("*key revoke --yes", cluster.request("/admin/v1/keys", {"name": "spare", "role": "read"})["id"])
-    assert run("context add sample --protected --colour red --url", environment["CHRONIK_ADMIN_URL"]).returncode == 0
+    assert run("context add sample --protected --colour red --admin", environment["CHRONIK_ADMIN_URL"]).returncode == 0
     yield from output("*context list")
     assert run("context remove sample").returncode == 0
 

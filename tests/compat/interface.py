@@ -1,4 +1,4 @@
-"""Collects the facts about a build that programs rely on. The public items of chronik-common are in rust_api.py."""
+"""Collects the facts about a build that programs rely on."""
 
 import contextlib
 import pathlib
@@ -72,7 +72,7 @@ def rows(table: str) -> Iterator[list[str]]:
 
 
 def setting_facts(source: pathlib.Path) -> Iterator[str]:
-    """Reads the table that the tests of chronik-common generate and compare with the parser."""
+    """Reads the table that the tests of chronik-config generate and compare with the parser."""
     table = next(source.glob("docs/**/configuration.md")).read_text().split("<!-- settings")[1].split("<!-- end")[0]
     for name, takes, default, variable, *_ in rows(table):
         setting = f"setting {name.strip('`')}"

@@ -1,8 +1,7 @@
-"""Records what a released commit promises: `tests/compat/record.sh COMMIT [data] [interface] [rust]`, by default all three.
+"""Records what a released commit promises: `tests/compat/record.sh COMMIT [data] [interface]`, by default both.
 
 data       releases/COMMIT.tar.xz: data directories and an archive that the commit's server has written
 interface  releases/COMMIT.txt: commands, routes, JSON fields, settings, variables, metrics and Kafka APIs
-rust       crates/common/tests/api_COMMIT.rs: a user of every public item of chronik-common
 """
 
 import argparse
@@ -10,7 +9,6 @@ import re
 
 import builds
 import interface
-import rust_api
 import stored
 from command_facts import output_facts
 
@@ -35,7 +33,7 @@ def record_interface(commit: str, build: builds.Build) -> None:
 
 
 def main() -> None:
-    parts = {"data": stored.record, "interface": record_interface, "rust": rust_api.record}
+    parts = {"data": stored.record, "interface": record_interface}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("commit", choices=stored.SAMPLES)
     parser.add_argument("parts", nargs="*", default=list(parts))

@@ -8,7 +8,7 @@ import interface
 import pytest
 import stored
 from builds import Build
-from command_facts import output_facts, respelled
+from command_facts import output_facts, recorded
 from node import REPOSITORY, ctl_binary, server_binary
 from openapi_facts import route_facts
 from waiting import until
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.timeout(300)
 CURRENT = Build(REPOSITORY, server_binary(), ctl_binary())
 # Released routes that no longer need a key. A client that sends one gets the same response.
 OPENED = {"route GET /admin/cluster/members needs role read": "route GET /admin/cluster/members needs role none"}
-RELEASED = {OPENED.get(fact, fact) for path in stored.FOLDER.glob("*.txt") for fact in path.read_text().splitlines()}
+RELEASED = {OPENED.get(fact, fact) for path in stored.FOLDER.glob("*.txt") for fact in recorded(path)}
 OUTPUT = {fact for fact in RELEASED if fact.startswith("output ")}
 
 
@@ -31,7 +31,7 @@ def cluster():
 def test_commands_routes_settings_metrics_and_kafka_apis_stay(cluster):
     assert {fact.split()[0] for fact in RELEASED} == {"command", "kafka", "metric", "output", "route", "setting", "variable"}
     current = interface.declared_facts(CURRENT, cluster)
-    broken = facts.broken([respelled(CURRENT.ctl, fact) for fact in facts.broken(RELEASED - OUTPUT, current)], current)
+    broken = facts.broken(RELEASED - OUTPUT, current)
     assert not broken, "\n".join(["these released facts no longer hold:", *broken])
 
 
@@ -62,19 +62,6 @@ def test_json_output_and_exit_codes_of_commands_stay(cluster):
 )
 def test_only_additions_are_compatible(released, current, holds):
     assert facts.broken([released], {current}) == ([] if holds else [released])
-
-
-@pytest.mark.parametrize(
-    ("released", "current"),
-    [
-        ("health flag --watch", "health flag --follow"),
-        ("context add requires only {--url argument-1}", "context add requires only {--admin argument-1}"),
-        ("health flag --follo", "health flag --follo"),
-        ("events flag --watch", "events flag --watch"),
-    ],
-)
-def test_only_an_alias_is_respelled(released, current):
-    assert respelled(CURRENT.ctl, f"command chronikctl {released}") == f"command chronikctl {current}"
 
 
 def rename_field(schemas):

@@ -14,7 +14,7 @@ import security
 import stored
 import transaction_load
 import transactional
-from command_facts import output_facts
+from command_facts import output_facts, recorded
 from installation import VERSION
 from marks import runs_a_release
 from node import ctl_binary, merged, server_binary
@@ -56,7 +56,7 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
         assert content.read(cluster) == before
 
         # The nodes are new now, and chronikctl is still that of the release.
-        released = [fact for fact in (stored.FOLDER / f"{RELEASE}.txt").read_text().splitlines() if fact.startswith("output ")]
+        released = [fact for fact in recorded(stored.FOLDER / f"{RELEASE}.txt") if fact.startswith("output ")]
         seen = set()
 
         def holds():

@@ -89,7 +89,7 @@ def test_an_archive_restores_into_a_new_cluster(commit):
     with stored.opened(commit, only_archive=True) as (cluster, expected):
         # The samples have ACLs, and do not record that their anonymous clients were super users, as they are here.
         flags = ("--accept-exposure", "--yes", "-o", "json")
-        done = cluster.nodes[0].ctl("restore", "--all", "--cluster", expected["cluster"]["cluster_id"], *flags)
+        done = cluster.nodes[0].ctl("restore", "--all", "--cluster-id", expected["cluster"]["cluster_id"], *flags)
         assert done.returncode == 0, done.stderr
         assert {entry["topic"]: entry["missing"] for entry in json.loads(done.stdout)["topics"]} == dict.fromkeys(
             content.topics, 0

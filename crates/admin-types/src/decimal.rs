@@ -1,5 +1,5 @@
-//! 64-bit integers, which are read from numbers and from strings: earlier versions wrote them as strings, and answers
-//! of such nodes arrive while a cluster is being upgraded.
+//! 64-bit integers, which are read from numbers and from strings: `chronikctl` 2.6 sends offsets and times as strings,
+//! and so may programs whose numbers end at 2^53.
 
 use std::fmt::{Display, Formatter};
 use std::marker::PhantomData;

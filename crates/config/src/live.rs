@@ -32,7 +32,6 @@ const CLUSTER_WIDE: &[Declaration] = &[
 
 /// Why a value cannot be set at run time.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum LiveError {
     /// There is no such setting.
     #[error("there is no node setting {name:?}")]

@@ -121,7 +121,7 @@ fn wrong_usage_exits_with_2_and_prints_nothing_on_standard_output() {
         &["partition", "list", "--state", "sick"],
         &["group", "reset-offsets", "g"],
         &["group", "reset-offsets", "g", "--to-earliest", "--to-latest"],
-        &["group", "reset-offsets", "g", "--to-earliest", "--partitions", "0"],
+        &["group", "reset-offsets", "g", "--to-earliest", "--partition", "0"],
         &["recover", "--lost", "two"],
         &["events", "--since", "yesterday"],
         &["key", "create", "x"],
@@ -212,7 +212,7 @@ fn a_confirmation_without_a_terminal_exits_with_2_before_anything_is_sent() {
 fn a_context_names_the_cluster_and_guards_it() {
     let folder = tempfile::tempdir().unwrap();
     let home = [("HOME", folder.path().to_str().unwrap()), ("CHRONIK_ADMIN_API_KEY", "correct-horse")];
-    let add = ["context", "add", "prod", "--url", "http://127.0.0.1:1", "--read-only"];
+    let add = ["context", "add", "prod", "--admin", "http://127.0.0.1:1", "--read-only"];
     assert_eq!(chronikctl(&add, &home).status.code(), Some(0));
 
     let output = chronikctl(&["status"], &home);
@@ -233,7 +233,7 @@ fn the_aliases_below_node_are_guarded_like_the_commands_that_they_stand_for() {
     let folder = tempfile::tempdir().unwrap();
     let home = [("HOME", folder.path().to_str().unwrap()), ("CHRONIK_ADMIN_API_KEY", "correct-horse")];
     for guard in ["--read-only", "--protected"] {
-        let add = ["context", "add", "prod", "--url", "http://127.0.0.1:1", guard];
+        let add = ["context", "add", "prod", "--admin", "http://127.0.0.1:1", guard];
         assert_eq!(chronikctl(&add, &home).status.code(), Some(0));
         for (verb, rest) in [("add", "4 --kafka h:1 --wal h:2 --raft h:3"), ("remove", "4")] {
             let run = |line: String| chronikctl(&line.split(' ').collect::<Vec<_>>(), &home);
@@ -249,9 +249,9 @@ fn a_context_finds_its_files_from_any_directory() {
     let folder = tempfile::tempdir().unwrap();
     let home = [("HOME", folder.path().to_str().unwrap())];
     std::fs::write(folder.path().join("key"), "\u{feff}correct-horse\r\n").unwrap();
-    for key in ["--key=key", "--key=~/key"] {
+    for key in ["--api-key-file=key", "--api-key-file=~/key"] {
         let mut add = Command::new(env!("CARGO_BIN_EXE_chronikctl"));
-        add.args(["context", "add", "prod", "--url", "http://127.0.0.1:1", key]);
+        add.args(["context", "add", "prod", "--admin", "http://127.0.0.1:1", key]);
         assert!(add.env_clear().envs(home).current_dir(&folder).output().unwrap().status.success());
         let output = chronikctl(&["status"], &home);
         assert_eq!(output.status.code(), Some(3), "{}", text(&output.stderr));
@@ -303,7 +303,7 @@ fn the_commands_that_the_dashboard_names_are_commands() {
 fn a_context_that_is_named_guards_whatever_else_names_the_nodes() {
     let folder = tempfile::tempdir().unwrap();
     let home = [("HOME", folder.path().to_str().unwrap()), ("CHRONIK_ADMIN_API_KEY", "correct-horse")];
-    let add = ["context", "add", "prod", "--url", "http://127.0.0.1:1", "--read-only"];
+    let add = ["context", "add", "prod", "--admin", "http://127.0.0.1:1", "--read-only"];
     assert_eq!(chronikctl(&add, &home).status.code(), Some(0));
 
     let elsewhere = ["node", "drain", "2", "--yes", "--admin", "http://127.0.0.1:2"];
@@ -334,35 +334,8 @@ fn a_recording_is_shown_without_a_cluster() {
     assert!(text(&output.stderr).starts_with("chronikctl: /nowhere/record: "), "{}", text(&output.stderr));
 }
 
-/// A command line with `{}` for a flag, the flag's name, and its former name.
-const RENAMED_FLAGS: [(&str, &str, &str); 18] = [
-    ("acl create --principal a {} ::1", "--ip", "--host"),
-    ("acl delete --principal a {} ::1", "--ip", "--host"),
-    ("client list {} ::1", "--ip", "--host"),
-    ("context add c {} u", "--admin", "--url"),
-    ("context add c --admin u {} f", "--api-key-file", "--key"),
-    ("context add c --admin u {} f", "--ca-file", "--ca"),
-    ("context add c --admin u --key-file k {} f", "--cert-file", "--cert"),
-    ("context add c --admin u --cert-file c {} f", "--key-file", "--cert-key"),
-    ("group pause g --topic t {} 0,3", "--partition", "--partitions"),
-    ("group resume g --topic t {} 0,3", "--partition", "--partitions"),
-    ("group reset-offsets g --to-latest --topic t {} 0,3", "--partition", "--partitions"),
-    ("health {}", "--follow", "--watch"),
-    ("health {}", "--wait", "--exit-when-healthy"),
-    ("quota delete {} c", "--client-id", "--client"),
-    ("quota set {} c producer_byte_rate=1", "--client-id", "--client"),
-    ("restore --all {} c", "--cluster-id", "--cluster"),
-    ("topic delete t {}", "--permanent", "--for-good"),
-    ("topic trim t --before-offset 1 {} 0,3", "--partition", "--partitions"),
-];
-
 #[test]
-fn a_former_flag_name_means_the_same_and_is_not_in_the_help() {
-    for (line, name, former) in RENAMED_FLAGS {
-        let parse = |flag| Cli::try_parse_from(format!("chronikctl {line}").replace("{}", flag).split(' '));
-        assert_eq!(format!("{:?}", parse(name).unwrap()), format!("{:?}", parse(former).unwrap()));
-        let help = parse("--help").unwrap_err().to_string();
-        let words: Vec<_> = help.split(|c: char| !c.is_alphanumeric() && c != '-').collect();
-        assert!(words.contains(&name) && !words.contains(&former), "{former}: {help}");
-    }
+fn health_accepts_watch_for_follow() {
+    let parse = |flag| format!("{:?}", Cli::try_parse_from(["chronikctl", "health", flag]).unwrap());
+    assert_eq!(parse("--watch"), parse("--follow"));
 }

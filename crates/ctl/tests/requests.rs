@@ -90,7 +90,7 @@ topic describe a.b
 topic clients orders
 topic create orders --partitions 6 --replication-factor 3 --set retention.ms=1
 topic alter orders --partitions 8 --yes
-topic trim orders --partitions 0,3 --before-offset 12 --yes
+topic trim orders --partition 0,3 --before-offset 12 --yes
 topic trim orders --before-time 2026-12-26T00:00:00Z --dry-run
 topic delete orders --yes
 topic delete orders --dry-run
@@ -105,7 +105,7 @@ group reset-offsets g --to-earliest --yes
 group reset-offsets g --to-latest --topic orders --dry-run
 group copy-offsets g my/group --topic orders --yes
 group reset-offsets g --to-earliest --live --yes
-group pause g --topic orders --partitions 0,3 --yes
+group pause g --topic orders --partition 0,3 --yes
 group resume g
 group skip g orders-3 --through 7 --yes
 group discarded g orders-3 --offsets 7-9 --cause rejected --limit 5
@@ -113,7 +113,7 @@ group redeliver g --topic orders --cause delivery_limit --yes
 group alter g --set share.retry.backoff.ms=10s --unset share.isolation.level
 group delete g --yes
 client list
-client list --node 2 --listener outside --host ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5
+client list --node 2 --listener outside --ip ::1 --principal alice --client-id a&b --software java --sort IDLE --limit 5
 transaction list --topic orders
 transaction abort ../a?b --yes --reason gone
 transaction abort t --dry-run
@@ -146,7 +146,7 @@ user password alice --keep-old 24h --yes
 quota list
 quota set --user alice --client-defaults producer_byte_rate=1048576
 quota delete --ip-defaults --yes
-quota delete --client app producer_byte_rate --yes
+quota delete --client-id app producer_byte_rate --yes
 config view 2
 config set retention.ms=1 --topic orders --yes
 config unset retention.ms --topic orders

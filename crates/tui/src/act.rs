@@ -1,6 +1,5 @@
 //! Cluster changes that the dashboard can request, their execution, and queries about the selection.
 
-use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     CAN_STOP_NODE, CANCEL_OPERATION, ClientActivity, DESCRIBE_GROUP, DESCRIBE_OPERATION, DESCRIBE_TOPIC,
     DRAIN_NODE, DrainAnswer, DrainRequest, LIST_ACLS, LIST_CLIENTS, LIST_QUOTAS, LIST_USERS, MOVE_REPLICAS,
@@ -153,14 +152,8 @@ const MAX_CLIENTS: usize = 1_000;
 async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<ClientActivity, String> {
     let mut query = vec![("limit", MAX_CLIENTS.to_string())];
     query.extend(topic.map(|topic| ("topic", topic.to_owned())));
-    client.fetch(&LIST_CLIENTS, [], &query).await.map(ClientActivity::by_application).map_err(|error| {
-        match error {
-            AdminError::Refused { url, problem } if problem.code == NotFound => {
-                format!("The node at {url} is too old to measure clients; upgrade it.")
-            }
-            error => error.to_string(),
-        }
-    })
+    let list = client.fetch(&LIST_CLIENTS, [], &query).await;
+    list.map(ClientActivity::by_application).map_err(|error| error.to_string())
 }
 
 async fn list_users(client: &AdminClient) -> UserReport {

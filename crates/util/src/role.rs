@@ -21,7 +21,6 @@ pub enum Role {
 
 /// A right that the roles `read` and `operator` do not include. The role `admin` includes all of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
-#[non_exhaustive]
 pub enum Right {
     /// Read and search the records of all topics except the internal ones.
     #[serde(rename = "records:read")]

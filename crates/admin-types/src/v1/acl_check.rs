@@ -49,7 +49,6 @@ pub struct AclDecision {
 /// Why an operation is allowed or denied.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum AclReason {
     /// Allowed, because the node does not enforce ACLs.
     NotApplied,

@@ -166,7 +166,6 @@ impl fmt::Display for Dependant {
 /// The kind of a [`Dependant`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum DependantKind {
     /// A Kafka Streams application, with either protocol. Its name is that of its group.
     StreamsApplication,

@@ -16,7 +16,6 @@ pub type Hazards = BTreeSet<Hazard>;
 /// A way in which a change can remove records or committed offsets, now or later, lower their redundancy, or expose them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum Hazard {
     /// A topic is deleted.
     TopicDeletion,

@@ -24,7 +24,7 @@ pub const TRANSFER_LEADER: Endpoint<TransferLeaderRequest, TransferLeaderAnswer,
 .acl(AclRule::Cluster(Operation::Alter))
 .describe("partitions", "Transfer a partition's leadership; returns once the new leader has taken over.");
 /// Starts a move of a partition's replicas, or only plans it.
-pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, MoveReplicasAnswer, 2> = Endpoint::change(
+pub const MOVE_REPLICAS: Endpoint<MoveReplicasRequest, OperationView, 2> = Endpoint::change(
     HttpMethod::Post,
     "/admin/v1/partitions/{topic}/{partition}/replicas",
     Access::Operator,
@@ -379,6 +379,3 @@ pub struct MoveReplicasRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
-
-/// The response to a [`MoveReplicasRequest`].
-pub type MoveReplicasAnswer = OperationView;

@@ -13,7 +13,6 @@ pub const HIDDEN_NAME: &str = "(hidden)";
 /// The role or right that every request to an endpoint needs. A handler can require more because of a request's
 /// content, for example if it names an internal topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Access {
     /// No key.
     Open,
@@ -66,7 +65,6 @@ impl Access {
 /// What a caller that is bound to a Kafka principal needs besides its [`Access`]. The operations are those of the
 /// equivalent Kafka request. Under every rule, the handler omits the names that the caller may not see.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum AclRule {
     /// No ACL suffices. This is the rule of an endpoint that declares none.
     Denied,
@@ -84,7 +82,6 @@ pub enum AclRule {
 
 /// A kind of resource that a request can change, or that its response can name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Resource {
     /// Resources of every kind, as in events, health findings and restores.
     Everything,
@@ -138,7 +135,6 @@ impl Resource {
 
 /// Which resources of a kind a request touches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Scope {
     /// The one that this parameter of the path names. For a group or user, `-` refers to the query parameter `name`.
     Path(&'static str),

@@ -73,13 +73,6 @@ pub struct CanStopNodes {
     pub next: Option<String>,
 }
 
-impl From<CanStop> for CanStopNodes {
-    fn from(one: CanStop) -> Self {
-        let CanStop { node_id, can_stop, is_for_good, alive, reasons, must_stay_up, next } = one;
-        Self { node_ids: vec![node_id], can_stop, is_for_good, alive, reasons, must_stay_up, next }
-    }
-}
-
 impl CanStopNodes {
     /// Returns the response about a single node in its own form; `None` if there are several.
     pub fn single(&self) -> Option<CanStop> {

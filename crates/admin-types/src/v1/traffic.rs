@@ -41,7 +41,6 @@ pub struct RackTraffic {
 /// Why records travel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum TrafficKind {
     /// From a producer to a node.
     Produce,

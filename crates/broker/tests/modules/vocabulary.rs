@@ -8,11 +8,10 @@ const AVOIDED_STEMS: [&str; 5] = ["told", "tell", "ask", "answer", "nobody"];
 const AVOIDED_TYPES: [&str; 5] = ["Known", "Written", "Kept", "Seen", "Found"];
 
 /// Names that must stay, each with a text that marks the files in which it may occur.
-const EXCEPTIONS: [(&str, &str); 6] = [
-    // Public in `chronik-common`.
-    ("ask", "Console"),
-    ("answer", "ClusterCommand"),
-    ("answer", "UndoReport"),
+const EXCEPTIONS: [(&str, &str); 5] = [
+    // Error codes that chronikctl prints.
+    ("AnswerLost", "ErrorCode"),
+    ("BadAnswer", "ErrorCode"),
     // Printed by `chronik-check`.
     ("DeletedUnasked", ""),
     // A field of a log line.
@@ -95,9 +94,11 @@ fn avoided_words_are_found_in_names_only() {
 #[test]
 fn identifiers_have_no_avoided_words() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-    let recording = fs::read_to_string(root.join("crates/common/tests/api_34d55c9c.rs")).unwrap();
-    let mut released_types = avoided_names(&recording);
-    released_types.retain(|name| name.starts_with(char::is_uppercase));
+    // The OpenAPI document publishes the names of its types.
+    let document = fs::read_to_string(root.join("docs/openapi.json")).unwrap();
+    let document: serde_json::Value = serde_json::from_str(&document).unwrap();
+    let schemas = document["components"]["schemas"].as_object().unwrap();
+    let released_types: BTreeSet<&str> = schemas.keys().map(String::as_str).collect();
     let files = ["crates", "fuzz/src"].map(|folder| rust_files(root.join(folder))).concat();
     assert!(files.len() > 500, "the sources were not found");
 

@@ -64,7 +64,7 @@ pub struct ListArgs {
     pub listener: Option<String>,
 
     /// Only connections from this IP address
-    #[arg(long = "ip", alias = "host", value_name = "ADDRESS")]
+    #[arg(long = "ip", value_name = "ADDRESS")]
     pub host: Option<IpAddr>,
 
     /// Only principals that contain this text

@@ -104,6 +104,6 @@ impl ClusterCommand {
                 operation(shared::OperationCommand::Cancel(args))
             }
         };
-        command.answer(call.session).await
+        command.execute(call.session).await
     }
 }

@@ -32,7 +32,7 @@ pub struct HealthArgs {
     pub follow: bool,
 
     /// Wait until the cluster is healthy; implies --follow
-    #[arg(long, alias = "exit-when-healthy")]
+    #[arg(long)]
     pub wait: bool,
 
     /// Stop watching after this long, such as 90 (seconds) or 5m

@@ -3,8 +3,8 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{PROMOTE, PromoteRequest, Promoted};
 use chronik_admin_types::ErrorCode::{ArchiveIncomplete, PrimaryActive};
+use chronik_admin_types::v1::{PROMOTE, PromoteRequest, Promoted};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, visible};
@@ -89,7 +89,7 @@ async fn overridden(client: &AdminClient, request: &PromoteRequest) -> Result<Ve
     let mut losses = Vec::new();
     for stricter in [unforced, unaccepted].iter().filter(|it| *it != request) {
         match client.dry_run(&PROMOTE, [], stricter).await {
-            Err(AdminError::Refused { problem, .. }) if problem.code == "primary_active" => losses.push(format!(
+            Err(AdminError::Refused { problem, .. }) if problem.code == PrimaryActive => losses.push(format!(
                 "{}, so it may be running. It would be fenced, and its newest records would not be taken over",
                 problem.detail
             )),

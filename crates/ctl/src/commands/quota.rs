@@ -76,7 +76,7 @@ pub struct EntityArgs {
     pub user_defaults: bool,
 
     /// For clients with this client.id; with --user only for those of that user
-    #[arg(long = "client-id", alias = "client", value_name = "ID", conflicts_with = "client_defaults")]
+    #[arg(long = "client-id", value_name = "ID", conflicts_with = "client_defaults")]
     pub client: Option<String>,
 
     /// For each client.id without a quota of its own

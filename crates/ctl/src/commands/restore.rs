@@ -61,7 +61,7 @@ pub struct RestoreArgs {
     pub timeout: Option<u64>,
 
     /// Id of the cluster that archived it [default: this one for a topic, the only other one for --all]
-    #[arg(long = "cluster-id", alias = "cluster", value_name = "ID")]
+    #[arg(long = "cluster-id", value_name = "ID")]
     pub cluster: Option<String>,
 
     /// Dry-run and confirmation options.

@@ -83,7 +83,7 @@ fn truncate(traffic: &mut RackTraffic, limit: usize) -> Option<String> {
 pub(crate) struct Excerpt(RackTraffic);
 
 impl Excerpt {
-    /// Empty if a script reads the output, or if the request fails, as it does with an older node.
+    /// Empty if a script reads the output, or if the request fails.
     pub(crate) async fn fetch(
         client: &AdminClient,
         common: &CommonArgs,

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::{LIST_GROUPS, LIST_TOPICS};
 use chronik_admin_types::ErrorCode::NoMatch;
+use chronik_admin_types::v1::{LIST_GROUPS, LIST_TOPICS};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line, width};

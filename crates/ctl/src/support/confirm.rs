@@ -99,7 +99,7 @@ fn prompt(
     let cluster = target.for_naming().map(|client| cluster_line(client) + "\n").unwrap_or_default();
     let statement = format!("{cluster}This will {effect}{place}.");
     let Risk::Final(name) = risk else { return agree(console, &statement) };
-    let typed = console.ask(&format!("{statement}\nType {name} to confirm: "));
+    let typed = console.prompt(&format!("{statement}\nType {name} to confirm: "));
     match typed.map_err(|error| CommandError::NotConfirmed(error.to_string()))?.trim() {
         typed if typed == name => Ok(()),
         typed => Err(CommandError::NotConfirmed(format!("\"{typed}\" is not {name}"))),
@@ -127,7 +127,7 @@ pub(crate) mod tests {
         }
         fn progress(&self, _: &str) {}
         fn note(&self, _: &str) {}
-        fn ask(&self, _: &str) -> io::Result<String> {
+        fn prompt(&self, _: &str) -> io::Result<String> {
             Ok(format!("{}\n", self.0.unwrap_or_default()))
         }
         fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

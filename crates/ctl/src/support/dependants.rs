@@ -3,8 +3,8 @@
 //! Must never: stop a confirmed change because of the lookup, or take a failed lookup for one that found nothing.
 
 use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
+use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::CommandError;
-use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use serde::Serialize;
@@ -27,12 +27,7 @@ pub(crate) struct WithDependants<'a, T> {
 /// Returns the dependants that the changes affect. After a failure, the list has its reason.
 pub(crate) async fn find(client: &AdminClient, request: &DependantsRequest) -> DependantList {
     client.send(&FIND_DEPENDANTS, [], request).await.unwrap_or_else(|error| {
-        let reason = match error {
-            AdminError::Refused { problem, .. } if problem.status == 404 => {
-                "the node has an older version".to_owned()
-            }
-            error => format!("the lookup failed: {error}"),
-        };
+        let reason = format!("the lookup failed: {error}");
         DependantList { unknown_because: vec![reason], ..DependantList::default() }
     })
 }
@@ -132,12 +127,12 @@ mod tests {
         assert!(text.ends_with("  - and 7 others\n  - and 3 others that you may not see\n"), "{text}");
         assert!(!text.contains('\u{1b}') && text.lines().count() == 24, "{text}");
         let unknown = DependantList {
-            unknown_because: vec!["the node has an older version".into()],
+            unknown_because: vec!["node 2 did not respond".into()],
             ..DependantList::default()
         };
         assert_eq!(
             render_verdict(&unknown, None),
-            "\nWarning: whether the change affects any client or group is unknown, because the node has an older version.\n"
+            "\nWarning: whether the change affects any client or group is unknown, because node 2 did not respond.\n"
         );
         assert_eq!(render(&DependantList::default(), None), "");
     }

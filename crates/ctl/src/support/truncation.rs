@@ -14,8 +14,6 @@ pub const HISTORY_UNAVAILABLE: &str = "The cluster's history is unavailable, so 
 
 /// The highest `--limit`.
 const MAX_LIMIT: usize = 10_000;
-/// A node that does not report truncation returns at most so many audit entries.
-const OLD_NODE_LIMIT: usize = 1000;
 
 /// Returns the note for an excerpt of the history with `shown` entries, if older ones are missing.
 pub fn older_entries(
@@ -26,8 +24,8 @@ pub fn older_entries(
 ) -> Option<String> {
     let limit = limit.map_or(MAX_LIMIT, |limit| limit as usize);
     let Some(until) = truncation.next_until_ms else {
-        let may_be_cut = truncation.truncated.is_none() && (shown >= limit || shown == OLD_NODE_LIMIT);
-        return may_be_cut.then(|| "Older entries may be omitted; raise --limit or add a filter.".to_owned());
+        // A response that does not say whether it is complete must not pass for a complete one.
+        return truncation.truncated.is_none().then(|| "Older entries may be omitted.".to_owned());
     };
     let since = period.since_ms.map(|ms| format!("--since {} ", exact(ms))).unwrap_or_default();
     let raise = if shown == limit && limit < MAX_LIMIT { "raise --limit, or " } else { "" };
@@ -69,11 +67,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_page_of_an_older_node_may_be_incomplete() {
+    fn a_page_is_complete_only_if_the_node_says_so() {
         let note = |truncated, shown| {
             older_entries(Truncation { truncated, next_until_ms: None }, Period::default(), shown, Some(5000))
         };
-        assert_eq!([999, 1000, 5000].map(|shown| note(None, shown).is_some()), [false, true, true]);
+        assert!(note(None, 1).is_some());
         assert_eq!(note(Some(false), 5000), None);
     }
 }

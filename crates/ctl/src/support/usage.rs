@@ -39,7 +39,7 @@ pub(crate) struct LastUses {
 }
 
 impl LastUses {
-    /// Requests the uses of all objects, or of one. An older node has none, which must not fail the command.
+    /// Requests the uses of all objects, or of one. They are an addition, so a failure becomes a warning.
     pub(crate) async fn fetch(
         client: &AdminClient,
         endpoint: &Endpoint<(), UsageList, 0>,
@@ -93,10 +93,7 @@ impl LastUses {
     /// Explains why uses of these objects may be missing, unless their records are complete.
     fn warning(&self, names: &[&str]) -> Option<String> {
         if self.has_failed {
-            return Some(
-                "Uses may be missing, because the node did not report them, and may have an older version."
-                    .into(),
-            );
+            return Some("Uses may be missing, because the node did not report them.".into());
         }
         let reported: Vec<_> = names.iter().filter_map(|name| self.report.objects.get(*name)).collect();
         texts::missing_uses(&self.report, &reported)

@@ -1,5 +1,6 @@
 //! Fetches and renders the vital signs of clients.
 
+use chronik_admin_types::ErrorCode::UnknownTopic;
 use chronik_admin_types::v1::{ClientActivity, ClientVitals, Diagnosis, LIST_CLIENTS};
 use chronik_common::admin::{AdminClient, AdminError, Query, ids};
 use chronik_util::screen::{hanging, line};
@@ -8,8 +9,8 @@ use chronik_util::units::{bytes, count, duration, grouped};
 use super::call::Call;
 use super::table::{Column, known, number, prose, render, text, whole};
 
-/// Fetches the vital signs as an addition to another response. `None` if the node is too old or does not know the
-/// topic, and, after a note, if the request fails.
+/// Fetches the vital signs as an addition to another response. `None` if the node does not know the topic, and, after
+/// a note, if the request fails.
 pub async fn fetch_optional(
     call: &Call<'_>,
     client: &AdminClient,
@@ -17,7 +18,7 @@ pub async fn fetch_optional(
 ) -> Option<ClientActivity> {
     match client.fetch(&LIST_CLIENTS, [], query).await {
         Ok(list) => return Some(list),
-        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {}
+        Err(AdminError::Refused { problem, .. }) if problem.code == UnknownTopic => {}
         Err(error) => call.session.console.note(&format!("The activity of the clients is unknown: {error}")),
     }
     None

@@ -225,7 +225,7 @@ impl Model {
     }
 }
 
-/// Derives the fault tolerance from the views, so that older nodes and recordings have it too.
+/// Derives the fault tolerance from the views, so that recordings and past moments have it too.
 fn tolerance(cluster: &Snapshot) -> FaultTolerance {
     if cluster.leader_id.is_none() {
         return FaultTolerance::default();

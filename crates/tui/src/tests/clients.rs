@@ -40,9 +40,9 @@ fn a_list_that_is_incomplete_old_or_missing_is_marked() {
         );
     }
     types(&mut state, "G");
-    state.on(Event::QueryFinished(QueryResult::Clients(Err("The node is too old".into()))));
+    state.on(Event::QueryFinished(QueryResult::Clients(Err("No node responds".into()))));
     let text = screen(&state, 80, 24).to_string();
-    assert!(text.contains("The node is too old") && !text.contains("no recent client"), "{text}");
+    assert!(text.contains("No node responds") && !text.contains("no recent client"), "{text}");
 }
 
 #[test]

@@ -5,8 +5,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_admin_types::ErrorCode::{NoToken, ProviderUnavailable, TooManyFailures};
+use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_config::ApiKey;
 use chronik_login::{Login, LoginError};
 use chronik_util::text_file;

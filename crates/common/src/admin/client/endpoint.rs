@@ -7,7 +7,7 @@ use std::fmt::Write;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::NoLeader;
+use chronik_admin_types::ErrorCode::{NoLeader, RestoreRunning};
 use chronik_admin_types::v1::{
     ADD_NODE, DRAIN_NODE, Endpoint, HEALTH_REPORT, HealthReport, HttpMethod, MOVE_REPLICAS, REBALANCE,
     REMOVE_NODE, REPLACE_NODE, UNDRAIN_NODE, VERIFY_LINK,
@@ -95,7 +95,7 @@ impl AdminClient {
     ) -> Result<R, AdminError> {
         loop {
             match self.send(endpoint, [], request).await {
-                Err(AdminError::Refused { problem, .. }) if problem.code == "restore_running" => {}
+                Err(AdminError::Refused { problem, .. }) if problem.code == RestoreRunning => {}
                 response => return response,
             }
         }

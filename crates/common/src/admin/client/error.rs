@@ -1,8 +1,8 @@
 //! The errors of the admin client.
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
-use chronik_admin_types::Problem;
 use chronik_admin_types::ErrorCode::{AclDenied, NoLeader, Starting, UnboundKeyRequired};
+use chronik_admin_types::Problem;
 
 /// A failed attempt to reach one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub enum AdminError {
     #[error(
         "{url} returned an invalid response: {reason}; check that it is the admin port of a Chronik node"
     )]
-    BadAnswer {
+    InvalidResponse {
         /// The node.
         url: String,
         /// What is wrong with the response.
@@ -50,7 +50,7 @@ pub enum AdminError {
         "the response from {} was lost ({}){}; the change may have been applied: check its object, \"audit\" or \"operation list\" before you repeat the command",
         .lost.url, .lost.cause, retried(.retry.as_deref())
     )]
-    AnswerLost {
+    ResponseLost {
         /// The node, and how its response was lost.
         lost: Attempt,
         /// The error of the next node that was asked, if there was one.
@@ -166,7 +166,7 @@ impl AdminError {
             Self::Unreachable(_) => 3,
             Self::Refused { .. } if self.is_starting() => 3,
             Self::Unauthorized { .. } => 4,
-            Self::Refused { .. } | Self::BadAnswer { .. } | Self::AnswerLost { .. } => 1,
+            Self::Refused { .. } | Self::InvalidResponse { .. } | Self::ResponseLost { .. } => 1,
         }
     }
 
@@ -175,7 +175,7 @@ impl AdminError {
         match self {
             Self::Unreachable(_) => true,
             Self::Refused { problem, .. } => problem.status >= 500,
-            Self::Unauthorized { .. } | Self::BadAnswer { .. } | Self::AnswerLost { .. } => false,
+            Self::Unauthorized { .. } | Self::InvalidResponse { .. } | Self::ResponseLost { .. } => false,
         }
     }
 }

@@ -3,8 +3,8 @@
 use std::pin::Pin;
 use std::time::Duration;
 
-use chronik_admin_types::{Health, Problem};
 use chronik_admin_types::ErrorCode::ProxyLimit;
+use chronik_admin_types::{Health, Problem};
 use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
@@ -85,7 +85,7 @@ pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest
     Err(match problem(status, &body) {
         Some(problem) => super::refusal(url, problem),
         None if is_gateway_error(status) => AdminError::Unreachable(vec![gateway_error(url, status)]),
-        None => AdminError::BadAnswer { url, reason: format!("HTTP status {status}") },
+        None => AdminError::InvalidResponse { url, reason: format!("HTTP status {status}") },
     })
 }
 
@@ -110,7 +110,7 @@ fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8])
     if status.is_success() || is_unhealthy {
         return match parsed {
             Ok(response) => Reply::Received(response),
-            Err(error) => Reply::Strange(AdminError::BadAnswer { url, reason: error.to_string() }),
+            Err(error) => Reply::Strange(AdminError::InvalidResponse { url, reason: error.to_string() }),
         };
     }
     match problem(status, body) {
@@ -122,7 +122,7 @@ fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8])
             let problem = Box::new(Problem::new(413, ProxyLimit, "Request too large", detail, hint));
             Reply::Problem { url, problem }
         }
-        None => Reply::Strange(AdminError::BadAnswer { url, reason: format!("HTTP status {status}") }),
+        None => Reply::Strange(AdminError::InvalidResponse { url, reason: format!("HTTP status {status}") }),
     }
 }
 

@@ -24,9 +24,9 @@ mod url;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use chronik_admin_types::{ErrorCode, Problem};
 use chronik_admin_types::ErrorCode::{KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
 use chronik_admin_types::v1::{BOUND_HEADER, DESTRUCTIVE_HEADER, Hazards, UNDO_HEADER};
+use chronik_admin_types::{ErrorCode, Problem};
 use chronik_config::ApiKey;
 use reqwest::RequestBuilder;
 use serde::Serialize;
@@ -280,7 +280,7 @@ fn refusal(url: String, problem: Box<Problem>) -> AdminError {
 /// loss too.
 fn after(lost: Option<Attempt>, error: Option<AdminError>) -> AdminError {
     match lost {
-        Some(lost) => AdminError::AnswerLost { lost, retry: error.map(Box::new) },
+        Some(lost) => AdminError::ResponseLost { lost, retry: error.map(Box::new) },
         None => error.unwrap_or(AdminError::Unreachable(Vec::new())),
     }
 }

@@ -7,7 +7,6 @@ use chronik_admin_types::v1::{
     Endpoint, NEW_PRODUCER, ProducerInfo, ProducerRequest, READ_RECORDS, RECORD_OFFSETS, ReadRecordsRequest,
     RecordOffsets, RecordOffsetsRequest, RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
 };
-use chronik_admin_types::ErrorCode::NotFound;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -57,8 +56,8 @@ impl AdminClient {
         self.records_call(&NEW_PRODUCER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
     }
 
-    /// Writes records, at most once. They may have been written after [`AdminError::AnswerLost`],
-    /// [`AdminError::BadAnswer`] and a problem with the status 504; after any other error they were not.
+    /// Writes records, at most once. They may have been written after [`AdminError::ResponseLost`],
+    /// [`AdminError::InvalidResponse`] and a problem with the status 504; after any other error they were not.
     pub async fn write_records(
         &self,
         topic: &str,
@@ -101,7 +100,7 @@ impl AdminClient {
                     }
                     Reply::Problem { url, problem } => AdminError::Refused { url, problem },
                     Reply::Lost(lost) | Reply::GatewayError(lost) => {
-                        AdminError::AnswerLost { lost, retry: None }
+                        AdminError::ResponseLost { lost, retry: None }
                     }
                     Reply::Strange(error) => error,
                 };

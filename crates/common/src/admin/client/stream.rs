@@ -185,7 +185,9 @@ impl<T: Understand> Stream<T> {
             };
             let frames = match decoder.push(&chunk) {
                 Ok(frames) => frames,
-                Err(reason) => return Ok((served, AdminError::BadAnswer { url: name.clone(), reason })),
+                Err(reason) => {
+                    return Ok((served, AdminError::InvalidResponse { url: name.clone(), reason }));
+                }
             };
             for frame in frames {
                 match T::understand(&frame) {
@@ -195,7 +197,9 @@ impl<T: Understand> Stream<T> {
                     }
                     // An event that only later versions know.
                     Ok(None) => {}
-                    Err(reason) => return Ok((served, AdminError::BadAnswer { url: name.clone(), reason })),
+                    Err(reason) => {
+                        return Ok((served, AdminError::InvalidResponse { url: name.clone(), reason }));
+                    }
                 }
                 self.last_id = frame.id.or(self.last_id.take());
             }

@@ -28,7 +28,7 @@ pub trait Console: Send + Sync {
     /// Prompts the user, and waits for a line of input.
     ///
     /// # Errors If the input is closed.
-    fn ask(&self, question: &str) -> io::Result<String>;
+    fn prompt(&self, question: &str) -> io::Result<String>;
     /// Resolves when the user interrupts the command, as with Ctrl-C.
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 }
@@ -114,7 +114,7 @@ impl Console for Terminal {
         write(format_args!("{}\n", visible_lines(addressed.as_deref().unwrap_or(line))));
     }
 
-    fn ask(&self, question: &str) -> io::Result<String> {
+    fn prompt(&self, question: &str) -> io::Result<String> {
         self.clear();
         write(format_args!("{}", visible_lines(question)));
         let mut line = String::new();

@@ -26,7 +26,7 @@ pub fn needs_yes(effect: &str) -> CommandError {
 /// # Errors
 /// If the user does not agree.
 pub fn agree(console: &dyn Console, statement: &str) -> Result<(), CommandError> {
-    let typed = console.ask(&format!("{statement} Continue? [y/N] "));
+    let typed = console.prompt(&format!("{statement} Continue? [y/N] "));
     match typed.map_err(|error| CommandError::NotConfirmed(error.to_string()))?.trim() {
         "y" | "Y" | "yes" => Ok(()),
         _ => Err(CommandError::NotConfirmed("not confirmed".into())),

@@ -83,8 +83,8 @@ impl CommandError {
                 Problem::clone(problem)
             }
             Self::Admin(AdminError::Unreachable(_)) => own(ErrorCode::Unreachable),
-            Self::Admin(AdminError::BadAnswer { .. }) => own(ErrorCode::BadAnswer),
-            Self::Admin(AdminError::AnswerLost { .. }) => own(ErrorCode::AnswerLost),
+            Self::Admin(AdminError::InvalidResponse { .. }) => own(ErrorCode::BadAnswer),
+            Self::Admin(AdminError::ResponseLost { .. }) => own(ErrorCode::AnswerLost),
             Self::Config(_) => own(ErrorCode::BadConfiguration),
             Self::Usage(_) => own(ErrorCode::Usage),
             Self::NoKey(_) => own(ErrorCode::NoKey),

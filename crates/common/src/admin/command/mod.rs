@@ -139,14 +139,14 @@ pub struct Report {
 }
 
 /// A running command. The future is boxed so that both programs share the code that is compiled here.
-pub type Answering<'s> = Pin<Box<dyn Future<Output = Result<Report, CommandError>> + 's>>;
+pub type Running<'s> = Pin<Box<dyn Future<Output = Result<Report, CommandError>> + 's>>;
 
 impl ClusterCommand {
     /// Runs the command, and returns what it prints.
     ///
     /// # Errors
     /// Why the command failed. [`CommandError::exit_code`] gives the exit code for the shell.
-    pub fn answer<'s>(self, session: &'s Session<'_>) -> Answering<'s> {
+    pub fn execute<'s>(self, session: &'s Session<'_>) -> Running<'s> {
         match self {
             Self::Status(args) => Box::pin(async move { args.run(session).await }),
             Self::AddNode(args) => Box::pin(args.run(session)),
@@ -178,7 +178,7 @@ impl ClusterCommand {
         let output = self.common().output;
         let trailing = self.common().as_typed();
         terminal.address(Suggestions { trailing, ..Suggestions::default() }, output, false);
-        let result = self.answer(&Session { program, environment, console: &terminal }).await;
+        let result = self.execute(&Session { program, environment, console: &terminal }).await;
         deliver(program, result, output, &terminal)
     }
 }

@@ -62,7 +62,7 @@ fn confirm(node_id: i32, cluster: &str, console: &dyn Console) -> Result<(), Com
     let question = format!(
         "{cluster}\nNode {node_id} will be removed immediately, before its replicas are rebuilt elsewhere. If it is still running, data that exists only on this node is lost.\nType its id to confirm: "
     );
-    let typed = console.ask(&question).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
+    let typed = console.prompt(&question).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
     if typed.trim() == node_id.to_string() {
         return Ok(());
     }

@@ -42,7 +42,7 @@ impl StatusArgs {
         } else {
             Vec::new()
         };
-        // Older nodes lack this route.
+        // The status is shown even if this addition fails.
         let tolerance = client.fetch(&FAULT_TOLERANCE, [], &[]).await.ok();
         let is_well = problems(&status).is_empty();
         let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));

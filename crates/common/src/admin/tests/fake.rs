@@ -187,7 +187,7 @@ impl Console for FakeConsole {
         self.push_line(line);
     }
 
-    fn ask(&self, question: &str) -> io::Result<String> {
+    fn prompt(&self, question: &str) -> io::Result<String> {
         self.push_line(question);
         Ok(format!("{}\n", self.types.as_deref().unwrap_or_default()))
     }

@@ -61,7 +61,7 @@ async fn any_other_change_is_sent_once_and_reported_as_uncertain() {
         let (balancer, node) = (FakeNode::responding(status, "").await, FakeNode::serving(&removed()).await);
         let line = format!("operation cancel 7{}", admin(&[balancer.url(), node.url()]));
         let error = run(&line, &FakeConsole::log()).await.unwrap_err();
-        assert!(matches!(error, CommandError::Admin(AdminError::AnswerLost { .. })), "{error}");
+        assert!(matches!(error, CommandError::Admin(AdminError::ResponseLost { .. })), "{error}");
         assert_eq!((balancer.request_count(), node.request_count()), (1, 0));
     }
 }
@@ -72,7 +72,7 @@ async fn records_are_sent_once_and_a_size_limit_is_named() {
     let request =
         WriteRecordsRequest { partition: 0, records: vec![], producer: None, topic_id: None, reason: None };
     let lost = client(&balancer).write_records("t", &request).await.unwrap_err();
-    assert!(matches!(lost, AdminError::AnswerLost { .. }), "{lost}");
+    assert!(matches!(lost, AdminError::ResponseLost { .. }), "{lost}");
     let large = client(&balancer).write_records("t", &request).await.unwrap_err();
     assert!(!large.is_passing() && large.to_string().contains("client_max_body_size"), "{large}");
 }

@@ -155,7 +155,7 @@ async fn run_with(
     console: &FakeConsole,
 ) -> Result<Report, CommandError> {
     let command = Cli::try_parse_from(format!("chronikctl {line}").split(' ')).unwrap().command;
-    command.answer(&Session { program: "chronikctl", environment, console }).await
+    command.execute(&Session { program: "chronikctl", environment, console }).await
 }
 
 /// `--admin` for each address.

@@ -92,7 +92,8 @@ async fn events_of_a_later_version_are_skipped_and_nonsense_is_an_error() {
     let mut stream = client(&[node.url()]).watch();
     let events = until(&mut stream, 1).await;
     assert_eq!(events.last(), Some(&StreamEvent::Item(WatchItem::Delta(Box::new(delta)))));
-    let Some(StreamEvent::Lost { error: AdminError::BadAnswer { .. }, .. }) = stream.next().await else {
+    let Some(StreamEvent::Lost { error: AdminError::InvalidResponse { .. }, .. }) = stream.next().await
+    else {
         panic!("nonsense was understood")
     };
 }

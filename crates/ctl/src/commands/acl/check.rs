@@ -39,7 +39,7 @@ pub struct CheckArgs {
     pub principal: String,
 
     /// The client's address; by default, one that no ACL names
-    #[arg(long = "ip", alias = "host", value_name = "ADDRESS")]
+    #[arg(long = "ip", value_name = "ADDRESS")]
     pub host: Option<IpAddr>,
 
     /// Operation, such as read or write; all checks every operation on the resource; may be repeated

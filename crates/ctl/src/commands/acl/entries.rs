@@ -18,7 +18,7 @@ pub struct EntryArgs {
     pub principal: Vec<String>,
 
     /// Only for clients at this address; may be repeated
-    #[arg(long = "ip", alias = "host", value_name = "ADDRESS")]
+    #[arg(long = "ip", value_name = "ADDRESS")]
     pub host: Vec<String>,
 
     /// Operation, such as read, write, describe or all; may be repeated
@@ -277,7 +277,7 @@ mod tests {
     fn entries_are_all_combinations() {
         assert_eq!(
             created(
-                "--principal User:a --principal User:b --deny --operation DescribeConfigs --topic t. --pattern-type prefixed --host 10.0.0.1"
+                "--principal User:a --principal User:b --deny --operation DescribeConfigs --topic t. --pattern-type prefixed --ip 10.0.0.1"
             ),
             [
                 "topic t. (prefixed): deny User:a describe_configs from 10.0.0.1",
@@ -309,7 +309,7 @@ mod tests {
     fn what_was_created_is_deleted_by_the_same_arguments_and_nothing_by_none() {
         for line in [
             "--principal User:a --producer --topic t",
-            "--principal User:a --principal User:b --operation read --operation write --topic t --group g --host h",
+            "--principal User:a --principal User:b --operation read --operation write --topic t --group g --ip h",
             "--principal User:a --deny --operation all --topic t --pattern-type prefixed",
         ] {
             let (entries, filters) = (typed(line).to_create().unwrap(), typed(line).to_delete().unwrap());

@@ -5,37 +5,35 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
+use chronik_admin_types::ErrorCode::AclDenied;
+use chronik_admin_types::v1::{
+    Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_ACLS, LIST_QUOTAS,
+    LIST_USERS, TOPIC_CONFIGS, TopicDefinition,
+};
 use chronik_admin_types::{ErrorCode, Problem};
-use chronik_admin_types::v1::{Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_ACLS, LIST_QUOTAS, LIST_TOPICS, LIST_USERS, TOPIC_CONFIGS, TopicDefinition, TopicDetail};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::units::grouped;
 use futures::{StreamExt, stream};
 
 use super::state::{Section, State, Topic};
+use crate::support::dependants;
+use crate::support::table::word;
 
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 pub(super) const IN_FLIGHT: usize = 32;
 
-use crate::support::dependants;
-use crate::support::table::word;
-
-/// Reads these sections. On an older node the settings of each topic cost a request, so they are read only if `needs_details` says so.
-/// Such a node does not report the settings of groups, and that section stays `None`.
-pub(super) async fn read(
-    client: &AdminClient,
-    sections: &[Section],
-    needs_details: impl Fn(&str, &Topic) -> bool,
-) -> Result<State, CommandError> {
-    let (state, forbidden) = read_permitted(client, sections, needs_details).await?;
+/// Reads these sections.
+pub(super) async fn read(client: &AdminClient, sections: &[Section]) -> Result<State, CommandError> {
+    let (state, forbidden) = read_permitted(client, sections).await?;
     if forbidden.is_empty() { Ok(state) } else { Err(forbidden_error(&state, &forbidden)) }
 }
 
 /// Reads every section. A key that is bound to a principal exports its own part of the cluster, so the sections that
 /// it may not read are left out, and their names are returned.
 pub(super) async fn read_all(client: &AdminClient) -> Result<(State, Vec<&'static str>), CommandError> {
-    let (state, forbidden) = read_permitted(client, &Section::ALL, |_, _| true).await?;
-    if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != ErrorCode::AclDenied) {
+    let (state, forbidden) = read_permitted(client, &Section::ALL).await?;
+    if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != AclDenied) {
         return Err(forbidden_error(&state, &forbidden));
     }
     Ok((state, forbidden.into_iter().map(|(section, _)| section).collect()))
@@ -47,38 +45,27 @@ type Forbidden = Vec<(&'static str, Box<Problem>)>;
 async fn read_permitted(
     client: &AdminClient,
     sections: &[Section],
-    needs_details: impl Fn(&str, &Topic) -> bool,
 ) -> Result<(State, Forbidden), CommandError> {
     let mut state = State::default();
     let mut forbidden = Vec::new();
     for &section in sections {
         let result = async {
             match section {
-                Section::Topics => state.topics = Some(topics(client, &needs_details).await?),
+                Section::Topics => state.topics = Some(topics(client).await?),
                 Section::Users => {
-                    state.users = Some(
-                        client
-                            .fetch(&LIST_USERS, [], &[])
-                            .await?
-                            .users
-                            .into_iter()
-                            .map(|user| user.name)
-                            .collect(),
-                    );
+                    let users = client.fetch(&LIST_USERS, [], &[]).await?.users;
+                    state.users = Some(users.into_iter().map(|user| user.name).collect());
                 }
                 Section::Acls => {
                     state.acls =
-                        Some(all_acls(async |query| client.fetch(&LIST_ACLS, [], query).await).await?)
+                        Some(all_acls(async |query| client.fetch(&LIST_ACLS, [], query).await).await?);
                 }
                 Section::Quotas => {
                     let quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
                     state.quotas =
                         Some(quotas.into_iter().map(|quota| (quota.entity, quota.limits)).collect());
                 }
-                Section::Groups => match client.fetch(&GROUP_CONFIGS, [], &[]).await {
-                    Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {}
-                    configs => state.groups = Some(configs?.groups),
-                },
+                Section::Groups => state.groups = Some(client.fetch(&GROUP_CONFIGS, [], &[]).await?.groups),
             }
             Ok(())
         };
@@ -142,67 +129,14 @@ pub(super) async fn hidden_topics(
     Ok(hidden)
 }
 
-async fn topics(
-    client: &AdminClient,
-    needs_details: impl Fn(&str, &Topic) -> bool,
-) -> Result<BTreeMap<String, Topic>, AdminError> {
+async fn topics(client: &AdminClient) -> Result<BTreeMap<String, Topic>, AdminError> {
     let topic = |TopicDefinition { partitions, replication_factor, config }| Topic {
         partitions: partitions.try_into().ok(),
         replication_factor: replication_factor.try_into().ok(),
         config,
     };
-    match client.fetch(&TOPIC_CONFIGS, [], &[]).await {
-        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => {
-            one_by_one(client, needs_details).await
-        }
-        all => Ok(all?.topics.into_iter().map(|(name, definition)| (name, topic(definition))).collect()),
-    }
-}
-
-/// Reads the topics of a node that has no route for all their settings.
-async fn one_by_one(
-    client: &AdminClient,
-    needs_details: impl Fn(&str, &Topic) -> bool,
-) -> Result<BTreeMap<String, Topic>, AdminError> {
-    let (mut topics, mut detailed) = (BTreeMap::new(), Vec::new());
-    for view in client.fetch(&LIST_TOPICS, [], &[]).await?.topics.into_iter().filter(|view| !view.internal) {
-        let listed = Topic {
-            partitions: view.partitions.try_into().ok(),
-            replication_factor: view.replication_factor.try_into().ok(),
-            config: BTreeMap::new(),
-        };
-        if needs_details(&view.topic, &listed) {
-            detailed.push(view.topic);
-        } else {
-            topics.insert(view.topic, listed);
-        }
-    }
-    let mut details = stream::iter(&detailed)
-        .map(|name| client.fetch(&DESCRIBE_TOPIC, [name], &[]))
-        .buffer_unordered(IN_FLIGHT);
-    while let Some(detail) = details.next().await {
-        match detail {
-            Ok(detail) => drop(topics.insert(detail.summary.topic.clone(), topic(detail))),
-            // It was deleted after it was listed.
-            Err(AdminError::Refused { problem, .. }) if problem.code == ErrorCode::UnknownTopic => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(topics)
-}
-
-fn topic(detail: TopicDetail) -> Topic {
-    // During a move, the replicas that count are those that the partition will have.
-    let replicas = detail
-        .partition_views
-        .first()
-        .map(|first| (first.replicas.len() + first.adding.len()).saturating_sub(first.removing.len()));
-    let overrides = detail.config.into_iter().filter(|entry| entry.origin == "topic");
-    Topic {
-        partitions: detail.summary.partitions.try_into().ok(),
-        replication_factor: replicas.and_then(|count| count.try_into().ok()),
-        config: overrides.map(|entry| (entry.name, entry.value)).collect(),
-    }
+    let all = client.fetch(&TOPIC_CONFIGS, [], &[]).await?.topics;
+    Ok(all.into_iter().map(|(name, definition)| (name, topic(definition))).collect())
 }
 
 /// Reads all ACL entries. The list has a limit and no cursor, so a truncated one is read again in parts, by one more

@@ -121,7 +121,7 @@ impl Sender<'_> {
                 }
                 _ => continue,
             };
-            // Other errors concern the single change, or a node that is too old for the dry run.
+            // Other errors concern the single change.
             if let Err(denial @ AdminError::Unauthorized { .. }) = outcome {
                 return Err(denial);
             }
@@ -290,7 +290,7 @@ async fn terminated() {
 
 fn failure(step: &Step, error: &AdminError) -> String {
     match (step, error) {
-        (Step::CreateUser(name), AdminError::AnswerLost { lost, .. }) => format!(
+        (Step::CreateUser(name), AdminError::ResponseLost { lost, .. }) => format!(
             "the response from {} was lost ({}); if the user exists now, generate another password with {}",
             lost.url,
             lost.cause,

@@ -21,8 +21,8 @@ mod tests;
 use std::io::{self, IsTerminal, Read};
 use std::path::PathBuf;
 
-use chronik_admin_types::v1::MEMBERS;
 use chronik_admin_types::ErrorCode::NoLeader;
+use chronik_admin_types::v1::MEMBERS;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_util::screen::{visible, width};
@@ -32,7 +32,7 @@ use self::execute::Sender;
 use self::file::File;
 use self::passwords::Passwords;
 use self::plan::{Plan, Status, Step};
-use self::state::{KIND, Section, Topic};
+use self::state::{KIND, Section};
 use self::syntax::Format;
 use crate::support::call::{Call, help_end, render_response};
 use crate::support::confirm::{ChangeArgs, Risk};
@@ -131,7 +131,7 @@ impl ExportArgs {
         let (mut state, omitted) = if self.only.is_empty() {
             cluster::read_all(&client).await?
         } else {
-            (cluster::read(&client, &sections, |_, _| true).await?, Vec::new())
+            (cluster::read(&client, &sections).await?, Vec::new())
         };
         if !omitted.is_empty() {
             call.session
@@ -271,8 +271,7 @@ impl FileArgs {
         let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
         plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
             .map_err(|why| usage(&why))?;
-        let needs_details = |name: &str, listed: &Topic| plan::needs_details(file, name, listed, self.prune);
-        let mut state = cluster::read(client, &file.state.sections(), needs_details).await?;
+        let mut state = cluster::read(client, &file.state.sections()).await?;
         state.cluster_id = cluster_id;
         let mut plan = Plan::new(file, &state, self.prune);
         if client.is_bound() {

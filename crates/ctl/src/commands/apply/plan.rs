@@ -214,16 +214,6 @@ pub(super) fn check_cluster(file: &File, named: Option<&str>, actual: Option<&st
     }
 }
 
-/// Whether the changes can depend on more than what the list of topics says about this one. The list has no settings,
-/// and its replication factor may be off while replicas move.
-pub(super) fn needs_details(file: &File, name: &str, listed: &Topic, prune: bool) -> bool {
-    file.state.topics.as_ref().and_then(|topics| topics.get(name)).is_some_and(|wanted| {
-        let replicas_differ =
-            wanted.replication_factor.is_some_and(|count| Some(count) != listed.replication_factor);
-        prune || replicas_differ || !wanted.config.is_empty()
-    })
-}
-
 impl Plan {
     pub fn new(file: &File, cluster: &State, prune: bool) -> Self {
         let mut plan = Self { cluster_id: cluster.cluster_id.clone(), ..Self::default() };
@@ -242,13 +232,8 @@ impl Plan {
         if let (Some(wanted), Some(found)) = (&wanted.quotas, &cluster.quotas) {
             plan.settings(wanted, found, prune, Step::AlterQuota);
         }
-        match (&wanted.groups, &cluster.groups) {
-            (Some(wanted), Some(found)) => plan.settings(wanted, found, prune, Step::AlterGroup),
-            (Some(wanted), None) if !wanted.is_empty() => plan.blockers.push(
-                "this node's version cannot manage the settings of groups; upgrade it, or leave groups out with --only"
-                    .to_owned(),
-            ),
-            _ => {}
+        if let (Some(wanted), Some(found)) = (&wanted.groups, &cluster.groups) {
+            plan.settings(wanted, found, prune, Step::AlterGroup);
         }
         if prune {
             plan.changes.append(&mut plan.unlisted);

@@ -7,7 +7,7 @@ use chronik_common::admin::command::Console;
 use chronik_common::admin::{AdminError, Attempt};
 
 use super::file::File;
-use super::plan::{Plan, Status, Step, check_cluster, needs_details};
+use super::plan::{Plan, Status, Step, check_cluster};
 use super::state::{Section, State, Topic};
 use super::syntax::Format::{self, Toml, Yaml};
 use super::{cluster, execute, export, render};
@@ -248,14 +248,6 @@ fn nothing_is_removed_without_prune() {
 }
 
 #[test]
-fn details_are_read_only_where_they_can_matter() {
-    let listed = |replicas| Topic { replication_factor: Some(replicas), ..Topic::default() };
-    let needed = |name, replicas, prune| needs_details(&file(SHOP), name, &listed(replicas), prune);
-    assert!(needed("orders", 3, false) && needed("payments.v1", 3, true) && needed("payments.v1", 4, false));
-    assert!(!needed("payments.v1", 3, false) && !needed("unlisted", 3, true));
-}
-
-#[test]
 fn equal_states_have_no_plan() {
     let plan = plan(SHOP, SHOP, true);
     assert!(plan.is_empty() && plan.unlisted.is_empty());
@@ -377,7 +369,7 @@ impl Console for Interrupting {
     }
     fn progress(&self, _: &str) {}
     fn note(&self, _: &str) {}
-    fn ask(&self, _: &str) -> std::io::Result<String> {
+    fn prompt(&self, _: &str) -> std::io::Result<String> {
         Ok(String::new())
     }
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin_types::ErrorCode::{UnknownPartition, UnknownTopic};
 use chronik_admin_types::v1::{
     DESCRIBE_TOPIC, LIST_TOPICS, LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
 };
-use chronik_admin_types::ErrorCode::{NotFound, UnknownPartition, UnknownTopic};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line};

@@ -87,23 +87,23 @@ pub struct AddArgs {
     pub name: String,
 
     /// Admin API URLs of the nodes, separated by commas and tried in order
-    #[arg(long = "admin", alias = "url", value_name = "URLS", required = true, value_delimiter = ',')]
+    #[arg(long = "admin", value_name = "URLS", required = true, value_delimiter = ',')]
     pub url: Vec<String>,
 
     /// File that holds the admin API key
-    #[arg(long, alias = "key", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     pub api_key_file: Option<PathBuf>,
 
     /// CA certificates for the nodes' certificates
-    #[arg(long, alias = "ca", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
 
     /// Client certificate
-    #[arg(long, alias = "cert", value_name = "FILE", requires = "key_file")]
+    #[arg(long, value_name = "FILE", requires = "key_file")]
     pub cert_file: Option<PathBuf>,
 
     /// Private key of that certificate
-    #[arg(long, alias = "cert-key", value_name = "FILE", requires = "cert_file")]
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub key_file: Option<PathBuf>,
 
     /// Confirm every change; --yes applies only together with --context

@@ -55,9 +55,7 @@ impl CopyArgs {
         }
         call.pass(&self.change, &effect, Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        let mut copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
-        // An older node omits the field, which the JSON output always has.
-        copied.repeated.get_or_insert(0);
+        let copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
         let note = if request.dry_run { DRY_RUN_NOTE } else { "" };
         let text = |width| describe(&copied, request.dry_run, width) + note;
         let report = render_response(&self.common, "OffsetsCopied", &copied, text, || names(&copied))?;

@@ -33,7 +33,7 @@ pub struct PauseArgs {
     pub topics: Vec<String>,
 
     /// Only these partitions of a single topic, separated by commas
-    #[arg(short, long = "partition", alias = "partitions")]
+    #[arg(short, long = "partition")]
     #[arg(value_name = "NUMBERS", value_delimiter = ',', requires = "topics")]
     pub partitions: Vec<i32>,
 

@@ -65,7 +65,7 @@ impl SkipArgs {
             if let Some(change) = plan.changes.into_iter().next() {
                 (request.topic, request.partition) = (Some(change.topic), Some(change.partition));
                 request.through = Some(change.to - 1);
-                // Nodes of version 2.5 reject this field, and never keep earlier records.
+                // Without `from`, the skip would also cover the earlier records that the plan keeps.
                 request.from = request.from.or(change.from.filter(|_| plan.keeps_earlier));
             }
         }

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::v1::{
     COMPARE_LINK, CompareLinkRequest, DESCRIBE_LINK, LIST_LINKS, LIST_TOPICS, LinkComparison, LinkVerdict,
     LinkVerification, LinkedTopicView, VERIFY_LINK, VerifyLinkRequest,
@@ -84,9 +83,6 @@ impl VerifyArgs {
                 Ok(comparison) => {
                     comparisons.push(comparison);
                     continue;
-                }
-                Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => {
-                    "the node is too old; upgrade it".to_owned()
                 }
                 Err(AdminError::Refused { problem, .. }) if problem.status >= 500 => problem.detail,
                 Err(error) => return Err(error.into()),

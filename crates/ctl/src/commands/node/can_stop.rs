@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{CAN_STOP_NODE, CAN_STOP_NODES, CanStopNodes};
+use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
@@ -74,15 +74,12 @@ impl CanStopArgs {
         Ok(ended_with(exit_code))
     }
 
-    /// The node, if only one is named. Older servers can judge that too.
+    /// The node, if only one is named.
     fn single(&self) -> Option<i32> {
         if let ([id], []) = (&*self.node_id, &*self.rack) { Some(*id) } else { None }
     }
 
     async fn query(&self, client: &AdminClient) -> Result<CanStopNodes, AdminError> {
-        if let Some(id) = self.single() {
-            return client.fetch(&CAN_STOP_NODE, [&id.to_string()], &[]).await.map(Into::into);
-        }
         let nodes = self.node_id.iter().map(|id| ("nodes", id.to_string()));
         let query: Vec<_> = nodes.chain(self.rack.iter().map(|rack| ("rack", rack.clone()))).collect();
         client.fetch(&CAN_STOP_NODES, [], &query).await

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{LIST_NODES, LIST_OPERATIONS, REMOVE_NODE};
 use chronik_admin_types::ErrorCode::OperationRunning;
+use chronik_admin_types::v1::{LIST_NODES, LIST_OPERATIONS, REMOVE_NODE};
 use chronik_admin_types::{OperationView, RemoveNodeRequest};
 use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
@@ -122,9 +122,7 @@ impl ScaleDownArgs {
         let request = RemoveNodeRequest { node_id, force: false, dry_run, reason };
         loop {
             match retried(|| client.send(&REMOVE_NODE, [], &request)).await {
-                Err(AdminError::Refused { problem, .. })
-                    if problem.code == "operation_running" && !dry_run =>
-                {
+                Err(AdminError::Refused { problem, .. }) if problem.code == OperationRunning && !dry_run => {
                     let operations =
                         retried(|| client.fetch_current(&LIST_OPERATIONS, [], &[])).await?.operations;
                     match operations.into_iter().find(|operation| !operation.state.is_finished()) {

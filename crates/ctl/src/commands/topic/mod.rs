@@ -186,7 +186,7 @@ pub struct DeleteArgs {
     pub matching: MatchArgs,
 
     /// Delete the topic permanently, so that it cannot be undeleted; "topic purge" then erases its bytes at once
-    #[arg(long, alias = "for-good")]
+    #[arg(long)]
     pub permanent: bool,
 
     /// Dry-run and confirmation options.

@@ -11,8 +11,8 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
+use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::units::{count, grouped};
@@ -136,7 +136,7 @@ impl Failure {
                 (problem.code.to_string(), format!("{}; {}", problem.detail, problem.hint))
             }
             AdminError::Unreachable(_) => (Unreachable.to_string(), error.to_string()),
-            AdminError::AnswerLost { .. } | AdminError::BadAnswer { .. } => {
+            AdminError::ResponseLost { .. } | AdminError::InvalidResponse { .. } => {
                 (AnswerLost.to_string(), cause(&error))
             }
         };

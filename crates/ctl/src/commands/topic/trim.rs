@@ -27,7 +27,7 @@ pub struct TrimArgs {
     pub topic: String,
 
     /// Only these partitions, separated by commas
-    #[arg(short, long = "partition", alias = "partitions", value_name = "NUMBERS", value_delimiter = ',')]
+    #[arg(short, long = "partition", value_name = "NUMBERS", value_delimiter = ',')]
     pub partitions: Vec<i32>,
 
     /// Delete the records before this offset

@@ -60,10 +60,10 @@ pub(crate) fn cause(error: &AdminError) -> String {
         AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. } => {
             problem.detail.clone()
         }
-        AdminError::AnswerLost { lost, .. } => {
+        AdminError::ResponseLost { lost, .. } => {
             format!("the response from {} was lost ({})", lost.url, lost.cause)
         }
         AdminError::Unreachable(_) => "no node responds".into(),
-        AdminError::BadAnswer { .. } => error.to_string(),
+        AdminError::InvalidResponse { .. } => error.to_string(),
     }
 }

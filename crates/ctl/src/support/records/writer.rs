@@ -117,7 +117,8 @@ impl Writer<'_> {
                 Ok(written) => return Outcome::Written(written),
                 Err(error) => error,
             };
-            let is_lost = matches!(error, AdminError::AnswerLost { .. } | AdminError::BadAnswer { .. });
+            let is_lost =
+                matches!(error, AdminError::ResponseLost { .. } | AdminError::InvalidResponse { .. });
             is_unknown |=
                 is_lost || matches!(&error, AdminError::Refused { problem, .. } if problem.status == 504);
             if !(is_lost || error.is_passing()) || began.elapsed() >= self.timeout || self.stop.get() {

@@ -2,14 +2,12 @@
 //!
 //! Must never: exit with 0 if the record of a selected letter may have been left out.
 
-mod earlier;
-
 use std::collections::BTreeSet;
 
-use chronik_admin_types::ErrorCode::{AclDenied, FeatureLevelTooLow, NoDeadLetterTopic, NotFound};
+use chronik_admin_types::ErrorCode::{AclDenied, NoDeadLetterTopic};
 use chronik_admin_types::v1::{
-    DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, LettersRedelivered, REDELIVER_LETTERS,
-    RecordOffsetsRequest, RedeliverLettersRequest,
+    DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, REDELIVER_LETTERS, RecordOffsetsRequest,
+    RedeliverLettersRequest,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_common::admin::{AdminClient, AdminError};
@@ -155,7 +153,7 @@ impl Pass<'_> {
                 reason: self.change.intent.reason.clone(),
             };
             while request.offset < bounds.end_offset {
-                let page = self.send_back(&request, is_list_whole).await?;
+                let page = client.send(&REDELIVER_LETTERS, [group], &request).await?;
                 let is_stuck = page.next_offset <= request.offset;
                 unreadable.extend((is_stuck || page.has_unreadable).then_some(bounds.partition));
                 summary.letters.add(&page.letters);
@@ -174,28 +172,6 @@ impl Pass<'_> {
         summary.unreadable =
             unreadable.iter().map(|partition| format!("{}-{partition}", self.topic)).collect();
         Ok(summary)
-    }
-
-    async fn send_back(
-        &self,
-        request: &RedeliverLettersRequest,
-        is_list_whole: bool,
-    ) -> Result<LettersRedelivered, AdminError> {
-        let (client, group) = (self.client, &*self.selection.group);
-        match client.send(&REDELIVER_LETTERS, [group], request).await {
-            Err(AdminError::Refused { problem, .. })
-                if matches!(problem.code, NotFound | FeatureLevelTooLow) =>
-            {
-                let mut page =
-                    earlier::Page { client, group, topic: self.topic, request }.send_back().await?;
-                // Such a cluster has no better evidence than a list that has dropped nothing.
-                if is_list_whole {
-                    page.letters.sent_back = std::mem::take(&mut page.letters.unknown);
-                }
-                Ok(page)
-            }
-            response => response,
-        }
     }
 }
 
