@@ -11,7 +11,6 @@ use serde::Deserialize;
 
 use super::acls::normalize;
 use super::api_error::ApiError;
-use super::bound::AclView;
 use super::route::{Backend, Route};
 use super::{auth, caller};
 
@@ -55,7 +54,7 @@ async fn check(
     let mut host = host.unwrap_or_else(|| WILDCARD.to_owned());
     normalize(&mut principal, &mut host);
     // A decision lists only the entries of its principal and of `User:*`.
-    if let Some((view, caller)) = AclView::current().zip(caller::current())
+    if let Some((view, caller)) = crate::ambient::view().zip(caller::current())
         && view.who().principal != principal
     {
         auth::allow(&caller.principal, Role::Admin)?;

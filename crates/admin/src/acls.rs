@@ -16,7 +16,7 @@ use chronik_admin_types::v1::{
     DeleteAclsRequest, LIST_ACLS,
 };
 use chronik_history::Subject;
-use chronik_history::exact::{self, BySubject};
+use chronik_history::exact::BySubject;
 
 use super::ResponseFuture;
 use super::api_error::ApiError;
@@ -129,8 +129,8 @@ async fn record_all(
     acls: &[AclEntry],
     change: ResponseFuture<()>,
 ) -> Result<(), ApiError> {
-    let (response, exact) = exact::collect(change).await;
-    let (response, mut exact) = (response.map_err(ApiError::from), BySubject::new(exact));
+    let (response, consequences) = crate::ambient::collect(change).await;
+    let (response, mut exact) = (response.map_err(ApiError::from), BySubject::new(consequences.take_exact()));
     let result = response.as_ref().err().map_or("ok", |error| error.code().as_str());
     for (audit, entry) in audits.into_iter().zip(acls) {
         audit.end_exact(result, exact.take(Subject::Acl { binding: entry.clone().into() }));

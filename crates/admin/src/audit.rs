@@ -18,13 +18,13 @@ use axum::extract::{Query, State};
 use axum::http::{Method, Uri};
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, ChangedValue, LIST_AUDIT, Truncation};
-use chronik_history::{Change, Entry, ExactChange, Note, destructive, exact};
+use chronik_history::{Change, Entry, ExactChange, Note};
 use chronik_status::select::MAX_LIMIT;
 use serde::Deserialize;
 
 use super::ResponseFuture;
 use super::api_error::ApiError;
-use super::bound::{AclView, history};
+use super::bound::history;
 use super::caller::{self, Caller, Principal};
 use super::change_headers;
 use super::forward::{Call, gather, is_forwarded};
@@ -136,8 +136,9 @@ impl Audit {
         response: ResponseFuture<T>,
         annotate: impl FnOnce(&mut Note, &T),
     ) -> Result<T, ApiError> {
-        let ((response, mut exact), hazards) = destructive::collect(exact::collect(response)).await;
-        self.0.add_hazards(hazards);
+        let (response, consequences) = crate::ambient::collect(response).await;
+        self.0.add_hazards(consequences.take_hazards());
+        let mut exact = consequences.take_exact();
         let response = response.map_err(ApiError::from);
         if let Ok(response) = &response {
             annotate(&mut self.0, response);
@@ -201,7 +202,7 @@ async fn audit(
         ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
     })?;
     let (limit, since_ms, until_ms) = (wanted.limit(), wanted.since_ms, wanted.until_ms);
-    let view = AclView::current();
+    let view = crate::ambient::view();
     let visible = |entry| with_hazards(history::into_visible(view.as_ref(), entry)?);
     if is_forwarded() {
         let waiting = caller::current().map(|caller| caller.recorder.waiting(usize::MAX)).unwrap_or_default();

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use axum::response::Response;
 use chronik_admin_types::v1::{Right, Role};
 use chronik_history::Recorder;
-use chronik_node::base::caller::Requester;
 use serde::{Deserialize, Serialize};
 
 /// The id of the key that is configured, or was drawn at the first start.
@@ -68,9 +67,17 @@ impl Principal {
     }
 }
 
-impl From<Principal> for Requester {
+impl From<Principal> for crate::Caller {
     fn from(Principal { key_id, key_name, role, allow, .. }: Principal) -> Self {
-        Self { key_id, key_name, is_admin: role == Role::Admin, rights: Right::in_effect(role, &allow) }
+        let host = current().map(|caller| caller.host).unwrap_or_default();
+        Self {
+            key_id,
+            key_name,
+            role,
+            rights: Right::in_effect(role, &allow),
+            host,
+            view: crate::ambient::view(),
+        }
     }
 }
 

@@ -40,7 +40,7 @@ use tokio::time::timeout;
 use super::AdminBackend;
 use super::api_error::ApiError;
 use super::body::MAX_BODY;
-use super::bound::{AclView, ClientAddress};
+use super::bound::ClientAddress;
 use super::caller::{self, Principal};
 
 /// The header that names the node whose handler made the response.
@@ -199,7 +199,7 @@ async fn call_node(
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
     };
-    let client_address = AclView::current().map(|view| view.address());
+    let client_address = crate::ambient::view().map(|view| view.address());
     let head =
         Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };
     let head = serde_json::to_vec(&head).map_err(|error| unavailable(NodeUnreachable, error.to_string()))?;

@@ -14,6 +14,7 @@
 mod access;
 mod acl_check;
 mod acls;
+pub mod ambient;
 mod api;
 mod api_error;
 mod audit;
@@ -61,7 +62,7 @@ use chronik_admin_types::{
     AddNodeAnswer, AddNodeRequest, Health, Members, OperationView, Operations, Problem, RebalanceRequest,
     RemoveNodeRequest, Status, StorageReport,
 };
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::metrics::MetricsSnapshot;
 use chronik_node::base::readiness::Readiness;
 use futures::future::BoxFuture;

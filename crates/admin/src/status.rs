@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{MEMBERS, METRICS, NODE_HEALTH, STATUS, STORAGE};
 use chronik_admin_types::{Health, Members, Problem, Status, StorageReport};
 
 use super::api_error::ApiError;
-use super::bound::{self, AclView};
+use super::bound::{self};
 use super::caller::Principal;
 use super::metrics::{Audience, metrics_text};
 use super::rejected_requests::Counts;
@@ -65,7 +65,7 @@ async fn metrics(
     Extension(rejected): Counts,
     caller: Option<Extension<Principal>>,
 ) -> Result<Response, ApiError> {
-    let audience = match AclView::current() {
+    let audience = match crate::ambient::view() {
         Some(view) => Audience::Bound(view),
         None if caller.is_none() && backend.acl_authorizer().is_some() => Audience::Anonymous,
         None => Audience::Unlimited,

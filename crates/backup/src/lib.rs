@@ -56,7 +56,6 @@ use chronik_history::Recorder;
 use chronik_metadata::is_tiered;
 use chronik_metadata::timelines::Fork;
 use chronik_node::base::audit::Audit;
-use chronik_node::base::caller::Requester;
 use chronik_node::base::context::Context;
 use chronik_node::base::partitions::worklist::Worklist;
 use chronik_node::base::tasks::Task;
@@ -100,7 +99,7 @@ pub struct Archive {
     verified: Mutex<Option<verify::Verified>>,
     /// Of a standby: the partitions whose log start the other cluster does not archive, because it runs an older version.
     expiring_here: Mutex<HashSet<GroupId>>,
-    restoring: InFlight<(RestoreRequest, Requester), RestoreResult>,
+    restoring: InFlight<restore::RestoreKey, RestoreResult>,
     stops: restore::stops::Stops,
     promoting: InFlight<PromoteRequest, Promoted>,
     /// Held by the task that copies topics, settings or offsets of the cluster that is followed.

@@ -23,6 +23,7 @@ use chronik_archive::verify::{
 };
 use chronik_archive::{Store, StoreError};
 use chronik_metadata::{Restoring, is_tiered};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, partition_named, unavailable};
 use chronik_raft::GroupId;
 
@@ -64,18 +65,20 @@ impl Archive {
         topic: String,
         partition: i32,
         from: i64,
+        caller: &Caller,
     ) -> Result<LogVerification, ServiceError> {
         let (key, archive) = ((topic.clone(), partition, from), self.clone());
         let step = {
             let mut steps = self.verifying.lock();
             let running = steps.remove(&key).map(|(step, _)| step);
-            let work = async move { archive.verify(&topic, partition, from).await };
+            let caller = caller.clone();
+            let work = async move { archive.verify(&topic, partition, from, &caller).await };
             let stopped = || Err(lost(&StoreError::Refused("the node is stopping".to_owned())));
             let step = running.or_else(|| (steps.len() < MAX_STEPS).then(|| begin(work, stopped)));
             steps.extend(step.clone().map(|step| (key.clone(), (step, Instant::now()))));
             step
         };
-        let Some(step) = step else { return self.verify(&key.0, partition, from).await };
+        let Some(step) = step else { return self.verify(&key.0, partition, from, caller).await };
         let Ok(result) = tokio::time::timeout(RESPONDS_WITHIN, step).await else {
             return Ok(LogVerification::default().continued_at(from));
         };
@@ -89,9 +92,10 @@ impl Archive {
         topic: &str,
         partition: i32,
         from: i64,
+        caller: &Caller,
     ) -> Result<LogVerification, ServiceError> {
         let image = self.context.metadata.image();
-        partition_named(&image, topic, partition)?;
+        partition_named(&image, topic, partition, caller)?;
         let store = self.store_for_operators().await?;
         let Some((cluster, topic)) = image.timeline().zip(image.topic(topic)) else {
             return Ok(LogVerification::default());

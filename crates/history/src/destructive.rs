@@ -3,11 +3,10 @@
 //!
 //! Every change, by the admin API or by Kafka's, has a [`Note`](crate::Note), which takes its hazards from here. Most
 //! follow from the [action](of_action). Those of [settings](of_settings) depend on the values in force, so the code
-//! that changes settings [`report`]s them, and the code that audits the change [`collect`]s them.
+//! that changes settings adds them to the change's [`Consequences`](crate::Consequences).
 //!
 //! Must never: depend on the records that exist now. They change between a dry run and the change.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{Hazard, Hazards, audit_action};
@@ -108,19 +107,4 @@ fn of_topic(old: TopicSettings<'_>, new: TopicSettings<'_>) -> Hazards {
         _ => None,
     };
     by_retention.into_iter().chain(by_compaction).collect()
-}
-
-tokio::task_local! {
-    static REPORTED: RefCell<Hazards>;
-}
-
-/// Passes hazards to the enclosing [`collect`], if there is one.
-pub fn report(hazards: impl IntoIterator<Item = Hazard>) {
-    // Changes that the cluster makes by itself have no collector.
-    let _ = REPORTED.try_with(|reported| reported.borrow_mut().extend(hazards));
-}
-
-/// Waits for a change or its dry run. Returns its result, and the hazards that it reported from this task.
-pub fn collect<F: Future>(change: F) -> impl Future<Output = (F::Output, Hazards)> {
-    REPORTED.scope(RefCell::default(), async { (change.await, REPORTED.with(RefCell::take)) })
 }

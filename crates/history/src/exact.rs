@@ -1,10 +1,8 @@
 //! The exact values of a change, from which it can be undone. The values in an audit entry itself are text for
 //! people: they are shortened, and do not tell an unset value from a default.
 //!
-//! The code that makes a change [`report`]s its exact values, and the code that audits the change
-//! [`collect`]s them. The layers in between need no parameter for them.
+//! The code that makes a change adds its exact values to the change's [`Consequences`](crate::Consequences).
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -116,22 +114,6 @@ pub struct TopicOffsets {
 pub(crate) fn lenient<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Arc<ExactChange>>, D::Error> {
     let json = serde_json::Value::deserialize(from)?;
     Ok(Some(Arc::new(serde_json::from_value(json).unwrap_or(ExactChange::Unknown))))
-}
-
-tokio::task_local! {
-    static REPORTED: RefCell<Vec<ExactChange>>;
-}
-
-/// Passes the values of a change to the enclosing [`collect`], if there is one.
-pub fn report(change: ExactChange) {
-    // Changes that the cluster makes by itself have no collector.
-    let _ = REPORTED.try_with(|reported| reported.borrow_mut().push(change));
-}
-
-/// Waits for a change. Returns its result, and the values that it reported from this task.
-pub fn collect<F: Future>(change: F) -> impl Future<Output = (F::Output, Vec<ExactChange>)> {
-    let change = Box::pin(change);
-    REPORTED.scope(RefCell::default(), async { (change.await, REPORTED.with(RefCell::take)) })
 }
 
 /// The values that a request about several objects reported, for the audit entries of these objects.

@@ -22,6 +22,7 @@ use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
 use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN, Survey, cut};
 use super::verify::origin;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, topic_named};
 
 /// How long a running link may take to copy a commit, plus the time of some readings of all groups.
@@ -36,10 +37,12 @@ impl Links {
         self: Arc<Self>,
         link: String,
         request: CompareLinkRequest,
+        caller: &Caller,
     ) -> Result<LinkComparison, ServiceError> {
         let (id, links) = (self.run_id(request.run.as_deref()), self.clone());
         let subject = (link.clone(), request.topics.clone());
-        let begin = |gauge| async move { links.compare_link(&link, &request.topics, &gauge).await };
+        let caller = caller.clone();
+        let begin = |gauge| async move { links.compare_link(&link, &request.topics, &gauge, &caller).await };
         match self.comparisons.poll(id, subject, begin).await? {
             Polled::Done(result) => result,
             Polled::Running(step) => {
@@ -54,6 +57,7 @@ impl Links {
         name: &str,
         named: &[String],
         gauge: &Gauge,
+        caller: &Caller,
     ) -> Result<LinkComparison, ServiceError> {
         let image = self.current_image().await?;
         let link = link_named(&image, name)?;
@@ -70,7 +74,7 @@ impl Links {
             );
         }
         for name in names {
-            let topic = topic_named(&image, name)?;
+            let topic = topic_named(&image, name, caller)?;
             let Some((_, source_id, ends)) = origin(&image, topic).filter(|(own, ..)| own.id == link.id)
             else {
                 let message = format!("topic '{name}' does not belong to link {}", link.name);

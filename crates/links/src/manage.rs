@@ -10,7 +10,6 @@ use chronik_admin_types::ErrorCode::{
 };
 use chronik_admin_types::v1::{Hazard, LinkAnswer, LinkConnection, NewLinkRequest, UpdateLinkRequest};
 use chronik_config::settings::LINK_CREDENTIALS_FILE;
-use chronik_history::destructive;
 use chronik_link::credentials::NodeCredentials;
 use chronik_link::source::{Source, Topology};
 use chronik_link::views::{self, Reports};
@@ -21,6 +20,7 @@ use chronik_util::{HostPort, nearest};
 use tokio::time::timeout;
 
 use super::Links;
+use chronik_history::Consequences;
 use chronik_node::base::errors::{ServiceError, TIMEOUT, conflict, invalid, shortened, unknown};
 use chronik_node::data::exposure::can_store_acceptance;
 
@@ -110,7 +110,11 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
 }
 
 impl Links {
-    pub async fn create(&self, request: NewLinkRequest) -> Result<LinkAnswer, ServiceError> {
+    pub async fn create(
+        &self,
+        request: NewLinkRequest,
+        consequences: &Consequences,
+    ) -> Result<LinkAnswer, ServiceError> {
         check_name(&request.name)?;
         let all = || vec!["*".to_owned()];
         let options = Options {
@@ -123,7 +127,7 @@ impl Links {
             replication_factor: request.replication_factor,
             rate: request.rate.filter(|rate| *rate > 0),
             local_retention_bytes: self.local_retention(request.local_retention_bytes.unwrap_or(0))?,
-            accepts_exposure: self.stored_acceptance(request.accept_exposure),
+            accepts_exposure: self.stored_acceptance(request.accept_exposure, consequences),
         };
         let id = (self.context.new_id)();
         let connection = self.secured(connection(request.connection)?, request.credentials).await?;
@@ -176,7 +180,12 @@ impl Links {
         Ok(LinkAnswer { topics, not_copied: not_copied.into_iter().map(Into::into).collect(), ..response })
     }
 
-    pub async fn alter(&self, name: &str, request: UpdateLinkRequest) -> Result<LinkAnswer, ServiceError> {
+    pub async fn alter(
+        &self,
+        name: &str,
+        request: UpdateLinkRequest,
+        consequences: &Consequences,
+    ) -> Result<LinkAnswer, ServiceError> {
         let image = self.current_image().await?;
         let mut link = Link::clone(&*link_named(&image, name)?);
         let (before, options) = (link.options.clone(), &mut link.options);
@@ -185,7 +194,7 @@ impl Links {
         options.groups = request.groups.unwrap_or_else(|| before.groups.clone());
         options.principals = request.principals.unwrap_or_else(|| before.principals.clone());
         options.rate = request.rate.or(before.rate).filter(|rate| *rate > 0);
-        options.accepts_exposure |= self.stored_acceptance(request.accept_exposure);
+        options.accepts_exposure |= self.stored_acceptance(request.accept_exposure, consequences);
         if let Some(bytes) = request.local_retention_bytes {
             options.local_retention_bytes = self.local_retention(bytes)?;
         }
@@ -228,8 +237,8 @@ impl Links {
     }
 
     /// Reports the hazard of a request that accepts exposure. Returns whether the link can keep the acceptance.
-    fn stored_acceptance(&self, accepts_exposure: bool) -> bool {
-        destructive::report(accepts_exposure.then_some(Hazard::Exposure));
+    fn stored_acceptance(&self, accepts_exposure: bool, consequences: &Consequences) -> bool {
+        consequences.add_hazards(accepts_exposure.then_some(Hazard::Exposure));
         accepts_exposure && can_store_acceptance(&self.context)
     }
 

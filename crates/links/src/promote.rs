@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, NotLinked};
-use chronik_admin_types::v1::{LinkProgress, PromoteLinkedRequest, PromotionReport, Role};
+use chronik_admin_types::v1::{LinkProgress, PromoteLinkedRequest, PromotionReport};
 use chronik_metadata::link::LinkChange;
 use chronik_metadata::{MetadataImage, Topic};
 use chronik_util::units::count;
@@ -24,6 +24,7 @@ use super::evidence::{Candidates, Evidence, IDLE, Purpose};
 use super::manage::link_named;
 use super::runs::{Gauge, Polled, Runs};
 use super::survey::cut;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, invalid, topic_named, unavailable};
 use chronik_node::data::group_config::dead_letter_topic;
 
@@ -46,10 +47,14 @@ pub(super) struct Examination {
 }
 
 /// Finds the topics of a request. Some may be promoted already.
-fn select(image: &MetadataImage, request: &PromoteLinkedRequest) -> Result<Vec<Arc<Topic>>, ServiceError> {
+fn select(
+    image: &MetadataImage,
+    request: &PromoteLinkedRequest,
+    caller: &Caller,
+) -> Result<Vec<Arc<Topic>>, ServiceError> {
     let mut ids = BTreeSet::new();
     for name in &request.topics {
-        let id = topic_named(image, name)?.id;
+        let id = topic_named(image, name, caller)?.id;
         let is_promoted =
             image.links().any(|link| link.promoted.get(name).is_some_and(|promoted| promoted.id == id));
         if image.linked(&id).is_none() && !is_promoted {
@@ -97,18 +102,21 @@ impl Links {
         self: Arc<Self>,
         request: PromoteLinkedRequest,
         run: Option<String>,
-        role: Role,
+        caller: &Caller,
     ) -> Result<PromotionReport, ServiceError> {
         let Some(run) = run else {
-            let examination = self.examine_request(&request, SINGLE_REQUEST, &Gauge::default()).await?;
-            return self.conclude(&request, examination, role).await;
+            let examination =
+                self.examine_request(&request, SINGLE_REQUEST, &Gauge::default(), caller).await?;
+            return self.conclude(&request, examination, caller).await;
         };
         let (id, links, own) = (self.run_id(Some(&run)), self.clone(), request.clone());
-        let begin = |gauge| async move { links.examine_request(&own, Duration::MAX, &gauge).await };
+        let its_caller = caller.clone();
+        let begin =
+            |gauge| async move { links.examine_request(&own, Duration::MAX, &gauge, &its_caller).await };
         let step = match self.promotions.poll(id, request.clone(), begin).await? {
             Polled::Running(step) => step,
             Polled::Done(Ok(stale)) if stale.ended.elapsed() > FRESH_FOR => "Repeating the checks".to_owned(),
-            Polled::Done(examination) => return self.conclude(&request, examination?, role).await,
+            Polled::Done(examination) => return self.conclude(&request, examination?, caller).await,
         };
         Ok(PromotionReport {
             blockers: vec!["the checks have not ended".into()],
@@ -122,6 +130,7 @@ impl Links {
         request: &PromoteLinkedRequest,
         limit: Duration,
         gauge: &Gauge,
+        caller: &Caller,
     ) -> Result<Examination, ServiceError> {
         if request.idle_ms.is_some_and(|idle_ms| idle_ms > MAX_IDLE_MS) {
             let message = format!("the idle time may be at most {MAX_IDLE_MS} ms");
@@ -134,7 +143,7 @@ impl Links {
             (false, true) => Purpose::ForcedPromotion,
         };
         let image = self.current_image().await?;
-        let topics = select(&image, request)?;
+        let topics = select(&image, request, caller)?;
         let whole = request.link.as_ref().and_then(|name| image.link_named(name)).map(|link| link.id);
         let examine = |candidates: Candidates| async move {
             let late = "the source did not respond in time (a current chronikctl waits longer)";
@@ -152,7 +161,7 @@ impl Links {
         &self,
         request: &PromoteLinkedRequest,
         examination: Examination,
-        role: Role,
+        caller: &Caller,
     ) -> Result<PromotionReport, ServiceError> {
         let Examination { topics, links, .. } = examination;
         let (mut blockers, mut warnings, mut groups, mut ends) = (Vec::new(), Vec::new(), 0, Vec::new());
@@ -169,7 +178,7 @@ impl Links {
                 }));
             }
             blockers.extend(evidence.blockers);
-            let visible = evidence.not_copied.iter().filter(|it| it.resource.is_visible_to(role));
+            let visible = evidence.not_copied.iter().filter(|it| it.resource.is_visible_to(caller.role));
             warnings.extend(visible.map(|it| format!("{}: {}", it.object, it.reason)));
             warnings.extend(evidence.warnings);
             groups += evidence.groups;

@@ -20,6 +20,7 @@ use uuid::Uuid;
 
 use super::Links;
 use super::manage::link_named;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::ServiceError;
 
 /// How long an error must have lasted to be a finding. A change of leader at the source passes sooner.
@@ -128,9 +129,9 @@ impl Links {
         LinkInfo { missing_nodes, ..views::detail(image, link, &reports, round) }
     }
 
-    pub async fn describe(&self, name: &str, role: Role) -> Result<LinkInfo, ServiceError> {
+    pub async fn describe(&self, name: &str, caller: &Caller) -> Result<LinkInfo, ServiceError> {
         let image = self.context.metadata.image();
-        Ok(self.detail(&image, &*link_named(&image, name)?, role).await)
+        Ok(self.detail(&image, &*link_named(&image, name)?, caller.role).await)
     }
 
     pub async fn list(&self) -> v1::Links {

@@ -29,6 +29,7 @@ use super::runs::{Gauge, Polled, Runs};
 use super::status::{LinkCall, LinkReply};
 use super::survey::{CHECK_INTERVAL, ELECTED_WITHIN};
 use super::{Links, Remote};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, partition_named, topic_named, unavailable};
 
 const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(25), retry: ELECTED_WITHIN };
@@ -109,10 +110,11 @@ impl Links {
         self: Arc<Self>,
         topic: &str,
         request: VerifyLinkRequest,
+        caller: &Caller,
     ) -> Result<LinkVerification, ServiceError> {
         let (image, VerifyLinkRequest { partition, run }) = (self.context.metadata.image(), request);
-        let group = partition_named(&image, topic, partition)?.group;
-        if origin(&image, topic_named(&image, topic)?).is_none() {
+        let group = partition_named(&image, topic, partition, caller)?.group;
+        if origin(&image, topic_named(&image, topic, caller)?).is_none() {
             let message = format!("topic '{topic}' has no link, so there is no source to compare it with");
             return Err(conflict(NotLinked, message, "see chronikctl link list"));
         }
@@ -133,8 +135,9 @@ impl Links {
         self: Arc<Self>,
         topic: &str,
         request: VerifyLinkRequest,
+        caller: &Caller,
     ) -> Result<LinkVerification, ServiceError> {
-        let checked = match self.clone().verify(topic, request).await {
+        let checked = match self.clone().verify(topic, request, caller).await {
             Ok(result) if result.done && result.differing_records == 0 => {
                 self.check_complete(&result).await.map(|()| result)
             }

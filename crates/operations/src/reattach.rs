@@ -18,6 +18,7 @@ use tracing::info;
 use crate::changes::topic_changes::{Removal, TopicChanges};
 use chronik_links::Links;
 use chronik_links::manage::link_named;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, invalid, shortened, unavailable};
 
 /// How many topics are previewed, or deleted, at the same time.
@@ -32,6 +33,7 @@ pub async fn reattach(
     changes: &TopicChanges,
     link: &str,
     request: ReattachRequest,
+    caller: &Caller,
 ) -> Result<Reattachment, ServiceError> {
     let image = links.current_image().await?;
     let link = link_named(&image, link)?;
@@ -39,16 +41,16 @@ pub async fn reattach(
     let (source, topology) = links.probe(&link).await?;
     check_copied_again(&image, &link, &topology, &names)?;
     let offsets = source_offsets(&link, &source, &topology, &names).await?;
-    let previews =
-        stream::iter(names.clone()).map(|name| preview(changes, &image, &link, &offsets, name, dry_run));
+    let previews = stream::iter(names.clone())
+        .map(|name| preview(changes, &image, &link, &offsets, name, dry_run, caller));
     let topics: Vec<ReattachedTopic> = previews.buffered(AT_ONCE).try_collect().await?;
     if !dry_run {
         // The source may have been slow, and a name may belong to another topic by now.
         let image = links.current_image().await?;
         select(&image, &link, &request)?;
         let existing: Vec<_> = names.iter().filter(|name| image.topic(name).is_some()).cloned().collect();
-        let deletions =
-            stream::iter(existing).map(|name| changes.delete_topic(name, DeleteTopicRequest::default()));
+        let deletions = stream::iter(existing)
+            .map(|name| changes.delete_topic(name, DeleteTopicRequest::default(), caller));
         deletions.buffered(AT_ONCE).try_collect::<Vec<_>>().await?;
         links.propose(LinkChange::ForgetPromoted(link.id, names)).await?;
         info!(link = link.name, topics = topics.len(), "promoted topics were deleted, and are copied again");
@@ -138,6 +140,7 @@ async fn preview(
     offsets: &SourceOffsets,
     name: String,
     has_effect: bool,
+    caller: &Caller,
 ) -> Result<ReattachedTopic, ServiceError> {
     let mut preview = ReattachedTopic { topic: name.clone(), ..ReattachedTopic::default() };
     let Some((topic, promoted)) = image.topic(&name).zip(link.promoted.get(&name)) else {
@@ -156,7 +159,7 @@ async fn preview(
         preview.deleted_at_source += deleted;
     }
     if has_effect {
-        preview.effect = Some(changes.effect(topic, Some(Removal::All)).await);
+        preview.effect = Some(changes.effect(topic, Some(Removal::All), caller).await);
     }
     Ok(preview)
 }

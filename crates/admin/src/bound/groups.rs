@@ -67,7 +67,7 @@ pub(crate) fn summaries(view: &AclView, groups: &[GroupSummary]) -> Vec<GroupSum
 
 /// Hides a dead-letter topic that the caller may not describe, and the errors that name it.
 pub(crate) fn detail(mut group: GroupInfo) -> GroupInfo {
-    let (Some(view), Some(share)) = (AclView::current(), &mut group.share) else { return group };
+    let (Some(view), Some(share)) = (crate::ambient::view(), &mut group.share) else { return group };
     if share.dead_letter_topic.as_ref().is_some_and(|topic| view.sees_topic(topic)) {
         return group;
     }
@@ -89,7 +89,7 @@ pub(crate) async fn require_topics(
     if let Some(topics) = topics {
         return topics.iter().try_for_each(|topic| require_read(topic));
     }
-    if AclView::current().is_none() {
+    if crate::ambient::view().is_none() {
         return Ok(());
     }
     let group = match backend.describe_group(group.to_owned()).await {
@@ -110,7 +110,7 @@ pub(crate) async fn require_letters(
     group: &str,
     request: &RedeliverLettersRequest,
 ) -> Result<(), ApiError> {
-    let Some(view) = AclView::current() else { return Ok(()) };
+    let Some(view) = crate::ambient::view() else { return Ok(()) };
     let selected = request.filter.topic.as_ref().map(std::slice::from_ref);
     require_topics(backend, group, selected).await?;
     let group = backend.describe_group(group.to_owned()).await?;

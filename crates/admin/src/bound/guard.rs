@@ -38,7 +38,9 @@ pub(crate) async fn run(
     let mut logged = Request::default();
     (*logged.method_mut(), *logged.uri_mut()) = (parts.method.clone(), parts.uri.clone());
     let response = match admit(rule, &view, &mut parts).await {
-        Ok(()) => view.clone().scope(handler(Request::from_parts(parts, body), backend)).await,
+        Ok(()) => {
+            crate::ambient::with_view(view.clone(), handler(Request::from_parts(parts, body), backend)).await
+        }
         Err(denial) => denial,
     };
     if let Some(rejected) = rejected.filter(|_| response.status() == StatusCode::FORBIDDEN) {

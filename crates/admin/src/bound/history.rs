@@ -196,7 +196,7 @@ fn is_visible_offset(view: &AclView, value: &ChangedValue) -> bool {
 
 /// Rejects the timeline of a hidden topic, partition or group, which would otherwise appear to have no events.
 pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
-    let Some(view) = AclView::current() else { return Ok(()) };
+    let Some(view) = crate::ambient::view() else { return Ok(()) };
     let is_visible = |name| view.sees_topic(name) || view.sees_partition(name) || view.sees_group(name);
     match object.split_once(' ') {
         Some(("topic", topic)) => view.require(Describe, Topic, topic),
@@ -213,7 +213,7 @@ pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
 
 /// An undo needs the operations of the change that it makes.
 pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), ServiceError> {
-    let Some(view) = AclView::current() else { return Ok(()) };
+    let Some(view) = crate::ambient::view() else { return Ok(()) };
     match change {
         ExactChange::Metadata(revision) | ExactChange::Destructive { revision, .. } => {
             match (&revision.subject, object.strip_prefix("topic ")) {

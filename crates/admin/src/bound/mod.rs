@@ -13,10 +13,11 @@ pub(crate) mod topics;
 
 use std::net::IpAddr;
 
+pub(crate) use crate::ambient::is_allowed;
 use axum::http::Extensions;
 use chronik_acl::{Operation, ResourceType};
 pub(crate) use chronik_admin_types::v1::HIDDEN_NAME;
-pub(crate) use chronik_node::base::acl_view::{AclView, ViewId, is_allowed};
+pub(crate) use chronik_node::base::acl_view::{AclView, ViewId};
 use chronik_node::base::denial;
 
 use crate::AdminBackend;
@@ -47,7 +48,7 @@ pub(crate) fn sees_topic(name: &str) -> bool {
 
 /// Rejects an operation that the running handler's caller may not do.
 pub(crate) fn require(operation: Operation, kind: ResourceType, name: &str) -> Result<(), ApiError> {
-    Ok(AclView::current().map_or(Ok(()), |view| view.require(operation, kind, name))?)
+    Ok(crate::ambient::view().map_or(Ok(()), |view| view.require(operation, kind, name))?)
 }
 
 /// Rejects a filter for a topic that the caller may not describe.

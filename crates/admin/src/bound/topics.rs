@@ -7,7 +7,7 @@ use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AlterTopicRequest, UndeleteTopicRequest};
 use uuid::Uuid;
 
-use super::{AclView, is_allowed, require};
+use super::{is_allowed, require};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
 
@@ -43,7 +43,7 @@ pub(crate) async fn require_undeletion(
     name_or_id: &str,
     request: &UndeleteTopicRequest,
 ) -> Result<(), ApiError> {
-    let Some(view) = AclView::current() else { return Ok(()) };
+    let Some(view) = crate::ambient::view() else { return Ok(()) };
     if request.records {
         return require(Delete, Topic, name_or_id);
     }
@@ -69,7 +69,7 @@ pub(crate) async fn require_undeletion(
 
 /// Replaces the error about a new name if it would name the hidden topic with which that name collides.
 pub(crate) async fn without_collision(backend: &dyn AdminBackend, name: &str, error: ApiError) -> ApiError {
-    let Some(view) = AclView::current().filter(|_| error.status() == 422) else { return error };
+    let Some(view) = crate::ambient::view().filter(|_| error.status() == 422) else { return error };
     let snapshot = match backend.cluster_snapshot().await {
         Ok(snapshot) => snapshot,
         Err(problem) => return problem.into(),

@@ -135,7 +135,7 @@ impl BackupAdmin for FakeNode {
         Box::pin(std::future::ready(Ok(MetadataVerification::default())))
     }
 
-    fn restore(&self, request: RestoreRequest, _: crate::Requester) -> ResponseFuture<RestoreResult> {
+    fn restore(&self, request: RestoreRequest, _: crate::Caller) -> ResponseFuture<RestoreResult> {
         let known = request.topic.as_deref() != Some("9");
         self.changes(request, known, RestoreResult::default())
     }

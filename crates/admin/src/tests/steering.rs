@@ -8,7 +8,7 @@ use chronik_admin_types::v1::{
 use futures::future::ready;
 
 use super::FakeNode;
-use crate::{Requester, ResponseFuture, Steering};
+use crate::{Caller, ResponseFuture, Steering};
 
 impl Steering for FakeNode {
     fn group_pause(&self, group: String) -> ResponseFuture<GroupPause> {
@@ -44,12 +44,12 @@ impl Steering for FakeNode {
         &self,
         _: String,
         _: RedeliverLettersRequest,
-        _: Requester,
+        _: Caller,
     ) -> ResponseFuture<LettersRedelivered> {
         Box::pin(ready(Ok(LettersRedelivered::default())))
     }
 
-    fn alter_group(&self, group: String, _: AlterGroupRequest, _: Requester) -> ResponseFuture<AlteredGroup> {
+    fn alter_group(&self, group: String, _: AlterGroupRequest, _: Caller) -> ResponseFuture<AlteredGroup> {
         Box::pin(ready(Ok(AlteredGroup { group, ..AlteredGroup::default() })))
     }
 

@@ -20,7 +20,7 @@ use crate::body::{RequestBody, read};
 use crate::caller::Principal;
 use crate::dry_run::{self, Proposal};
 use crate::route::{Backend, Route};
-use crate::{Requester, ResponseFuture};
+use crate::{Caller, ResponseFuture};
 
 /// The operations on the archive.
 pub trait BackupAdmin {
@@ -35,7 +35,7 @@ pub trait BackupAdmin {
     ///
     /// Users and ACLs are restored only for an admin. If either cluster has ACLs, the topics of another timeline need
     /// the right to read records: `forbidden` (403).
-    fn restore(&self, request: RestoreRequest, by: Requester) -> ResponseFuture<RestoreResult>;
+    fn restore(&self, request: RestoreRequest, by: Caller) -> ResponseFuture<RestoreResult>;
     /// Resumes paused archiving. Problems: `role_required`, `timeline_in_use` (409).
     fn resume_archiving(&self, request: TimelineRequest) -> ResponseFuture<ChangedTimeline>;
     /// Abandons a timeline. Problems: `unknown_cluster` (404), `timeline_in_use` (409).

@@ -14,7 +14,7 @@ use crate::ResponseFuture;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::body::{RequestBody, read};
-use crate::bound::{self, AclView, groups};
+use crate::bound::{self, groups};
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
 
@@ -83,7 +83,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn list(State(backend): Backend) -> Result<Json<GroupList>, ApiError> {
     let mut list = backend.list_groups().await?;
-    if let Some(view) = AclView::current() {
+    if let Some(view) = crate::ambient::view() {
         list.groups = groups::summaries(&view, &list.groups);
         for names in [&mut list.share_groups, &mut list.streams_groups] {
             names.retain(|name| view.sees_group(name) || view.may_on_cluster(Operation::Describe));

@@ -14,12 +14,11 @@ use super::group::offsets;
 use crate::api_error::ApiError;
 use crate::audit::{Audit, MAX_VALUES};
 use crate::body::{RequestBody, parse, read, receive_at_most};
-use crate::bound::AclView;
 use crate::bound::groups::{changed_settings, require_topics};
 use crate::caller::Principal;
 use crate::name::Name;
 use crate::route::{Backend, NAME, Route};
-use crate::{Requester, ResponseFuture};
+use crate::{Caller, ResponseFuture};
 
 /// The largest request for a skip, in bytes. A backlog of delayed and redelivered records can have many ranges.
 const MAX_SKIP_BODY: usize = 1 << 20;
@@ -67,7 +66,7 @@ pub trait Steering: Send + Sync + 'static {
         &self,
         group: String,
         request: RedeliverLettersRequest,
-        by: Requester,
+        by: Caller,
     ) -> ResponseFuture<LettersRedelivered>;
     /// Changes the settings of a group, which need not exist. Problems: `invalid_config` (422), `dead_letter_loop`,
     /// `dead_letter_rights` (409).
@@ -75,7 +74,7 @@ pub trait Steering: Send + Sync + 'static {
         &self,
         group: String,
         request: AlterGroupRequest,
-        by: Requester,
+        by: Caller,
     ) -> ResponseFuture<AlteredGroup>;
 }
 
@@ -133,7 +132,7 @@ async fn alter(
     let audit = Audit::new("group.alter", format!("group {group}"), request.dry_run, request.reason.as_ref());
     let audit = audit.sets(request.config.keys().cloned().collect());
     let mut altered = audit.record(backend.alter_group(group, request, by.into())).await?;
-    if let Some(view) = AclView::current() {
+    if let Some(view) = crate::ambient::view() {
         changed_settings(&view, &mut altered.changes);
     }
     Ok(Json(altered))

@@ -170,9 +170,7 @@ async fn undelete(
 }
 
 async fn clients(State(backend): Backend, Path(topic): Path<String>) -> Result<Json<TopicClients>, ApiError> {
-    let mut response = backend.topic_clients(topic).await?;
-    chronik_operations::changes::visible::clients(&mut response.clients);
-    Ok(Json(response))
+    Ok(Json(backend.topic_clients(topic).await?))
 }
 
 async fn trim(

@@ -1,4 +1,4 @@
-//! Restores users, ACLs, quotas and the settings of groups, as far as the requester's key allows.
+//! Restores users, ACLs, quotas and the settings of groups, as far as the caller's key allows.
 //!
 //! Must never: change users or ACLs for a key without the role `admin`, or put records under other ACLs for a key
 //! that may not read them.
@@ -12,7 +12,7 @@ use chronik_archive::group_settings;
 use chronik_archive::settings::Settings;
 use chronik_cluster::ProposalError;
 use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, Command};
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 
 use super::TIMEOUT;
 use crate::Archive;
@@ -25,15 +25,17 @@ impl Archive {
         &self,
         cluster: &str,
         theirs: &Settings,
-        by: &Requester,
+        caller: &Caller,
     ) -> Result<(), ServiceError> {
-        if by.may_read_records() || (!self.context.live_config.get().acl.enabled && theirs.acls.is_empty()) {
+        if caller.may_read_records()
+            || (!self.context.live_config.get().acl.enabled && theirs.acls.is_empty())
+        {
             return Ok(());
         }
         let detail = format!(
             "restoring from cluster {cluster} requires the right records:read, which the key {} lacks, because other \
              ACLs apply to the records here",
-            by.key_id
+            caller.key_id
         );
         let hint = "an admin can create a key with it: chronikctl key create NAME --role operator --allow records:read";
         Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, detail, hint))
@@ -62,10 +64,10 @@ impl Archive {
         &self,
         commands: &mut [Command],
         restoring: &[&str],
-        by: &Requester,
+        caller: &Caller,
     ) -> Vec<String> {
         let (image, mut warnings) = (self.context.metadata.image(), Vec::new());
-        if by.has_record_rights() || !self.context.live_config.get().acl.enabled {
+        if caller.has_record_rights() || !self.context.live_config.get().acl.enabled {
             return warnings;
         }
         for command in commands {
@@ -90,11 +92,11 @@ impl Archive {
         &self,
         settings: &Settings,
         cluster: &str,
-        by: &Requester,
+        caller: &Caller,
     ) -> Result<(), ServiceError> {
-        let entry = audit_entry(cluster, by);
+        let entry = audit_entry(cluster, caller);
         for command in access::changes(&self.context.metadata.image(), settings, Way::Add) {
-            if by.is_admin || matches!(command, Command::AlterQuotas { .. }) {
+            if caller.is_admin() || matches!(command, Command::AlterQuotas { .. }) {
                 self.propose_audited(command, &entry).await?;
             }
         }
@@ -113,8 +115,8 @@ impl Archive {
     }
 }
 
-pub(super) fn audit_entry(cluster: &str, by: &Requester) -> AuditEntry {
-    let (key_id, key_name) = (by.key_id.clone(), by.key_name.clone());
+pub(super) fn audit_entry(cluster: &str, caller: &Caller) -> AuditEntry {
+    let (key_id, key_name) = (caller.key_id.clone(), caller.key_name.clone());
     let reason = format!("restored from the archive of cluster {cluster}");
     AuditEntry { key_id, key_name, reason, ..AuditEntry::default() }
 }

@@ -9,7 +9,7 @@ use chronik_admin_types::v1::RestoreRequest;
 use chronik_archive::Store;
 use chronik_archive::settings::{self, Settings};
 use chronik_metadata::Command;
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 
 use super::{TIMEOUT, lost};
 use crate::Archive;
@@ -23,7 +23,7 @@ impl Archive {
     pub(super) fn check_exposure<'n>(
         &self,
         request: &RestoreRequest,
-        by: &Requester,
+        caller: &Caller,
         (cluster, theirs): (&str, &Settings),
         topics: impl Iterator<Item = (&'n str, &'n str)>,
     ) -> Result<(), ServiceError> {
@@ -34,7 +34,7 @@ impl Archive {
         } else {
             theirs.protection().readers(&theirs.acls)
         };
-        let restores_acls = request.topic.is_none() && by.is_admin;
+        let restores_acls = request.topic.is_none() && caller.is_admin();
         let here = own.readers(image.acls().iter().chain(theirs.acls.iter().filter(|_| restores_acls)));
         let exposed: Vec<_> = topics
             .filter(|(original, copy)| here.exposes(copy, &there, original))
@@ -43,10 +43,10 @@ impl Archive {
         if !request.accept_exposure {
             return reject(&self.context, &exposed, FLAG);
         }
-        if exposed.is_empty() || by.may_read_records() {
+        if exposed.is_empty() || caller.may_read_records() {
             return Ok(());
         }
-        let detail = format!("{FLAG} requires the right records:read, which the key {} lacks", by.key_id);
+        let detail = format!("{FLAG} requires the right records:read, which the key {} lacks", caller.key_id);
         Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, detail, "use a key with the role admin"))
     }
 

@@ -26,7 +26,7 @@ use std::time::Duration;
 use chronik_admin_types::ErrorCode::{
     ArchiveUnavailable, InvalidRequest, NoArchive, NotEmpty, Standby, UnknownCluster, UnknownTopic,
 };
-use chronik_admin_types::v1::{Hazard, RestoreRequest, RestoreResult};
+use chronik_admin_types::v1::{Hazard, RestoreRequest, RestoreResult, Right, Role};
 use chronik_util::{CommandLine, nearest};
 use tracing::warn;
 use uuid::Uuid;
@@ -39,9 +39,9 @@ use chronik_archive::search::Search;
 use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::transactions::Dependencies;
 use chronik_archive::{Store, StoreError, timelines};
-use chronik_history::destructive;
+use chronik_history::Consequences;
 use chronik_metadata::{CONSUMER_OFFSETS, Command, SHARE_GROUP_STATE_ID};
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, listed, shortened, unavailable, unknown};
 use losses::{PlannedTopic, include_tiered};
 use offsets::{Committed, are_copies, committed};
@@ -56,22 +56,27 @@ const INCOMPLETE: &str = "the archive is incomplete";
 const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
                           check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 
+/// A request with the id, role and rights of its key. A repetition gets the same result, from whichever host.
+pub(crate) type RestoreKey = (RestoreRequest, String, Role, BTreeSet<Right>);
+
 impl Archive {
     /// Restores topics. If that takes long, the response is `restore_running`, and the same request asks again.
     pub async fn restore(
         self: Arc<Self>,
         request: RestoreRequest,
-        by: Requester,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<RestoreResult, ServiceError> {
-        destructive::report(request.accept_exposure.then_some(Hazard::Exposure));
+        consequences.add_hazards(request.accept_exposure.then_some(Hazard::Exposure));
         let archive = self.clone();
-        self.restoring.run((request.clone(), by.clone()), || archive.carry_out(request, by)).await
+        let key = (request.clone(), caller.key_id.clone(), caller.role, caller.rights.clone());
+        self.restoring.run(key, || archive.carry_out(request, caller.clone())).await
     }
 
     async fn carry_out(
         self: Arc<Self>,
         request: RestoreRequest,
-        by: Requester,
+        caller: Caller,
     ) -> Result<RestoreResult, ServiceError> {
         if self.context.config.object_store.is_none() {
             return Err(no_archive());
@@ -102,7 +107,7 @@ impl Archive {
             let image = self.context.metadata.image();
             let topics: Vec<_> = image.topics().filter(|topic| !topic.internal).collect();
             for topic in topics {
-                if !self.remove_placeholder(&topic.name, &by, dry_run).await? {
+                if !self.remove_placeholder(&topic.name, &caller, dry_run).await? {
                     return Err(not_empty(&topic.name));
                 }
             }
@@ -132,7 +137,7 @@ impl Archive {
         };
         // Only an admin gets here with `follows`, and a standby takes over the ACLs.
         if !follows && image.timeline() != Some(&cluster) {
-            self.check_may_import(&cluster, &settings, &by)?;
+            self.check_may_import(&cluster, &settings, &caller)?;
         }
         if image.timeline() == Some(&cluster) && self.fork().is_none() {
             // The metadata is more recent than the archived settings.
@@ -150,7 +155,7 @@ impl Archive {
         };
         let copies =
             chosen.iter().map(|from| (from.name.as_str(), new_name.as_ref().unwrap_or(&from.name).as_str()));
-        self.check_exposure(&request, &by, (&cluster, &settings), copies)?;
+        self.check_exposure(&request, &caller, (&cluster, &settings), copies)?;
         // These records were uploaded before the search, so it must find them.
         let mut tiered = Vec::new();
         for from in &chosen {
@@ -221,15 +226,15 @@ impl Archive {
         }
         // A topic must not exist before the ACLs that protect it.
         if topic.is_none() && !dry_run {
-            self.restore_access(&settings, &cluster, &by).await?;
+            self.restore_access(&settings, &cluster, &caller).await?;
         }
         // A running group keeps its settings. Others need theirs before the first consumer fetches.
         if !self.context.metadata.image().shares_id_with(&cluster) {
             let only = topic.as_ref().map(|_| shares.snapshots.all_groups());
             let mut commands = self.missing_group_settings(&settings, only);
-            report.warnings.extend(self.withhold_dead_letters(&mut commands, &names, &by));
+            report.warnings.extend(self.withhold_dead_letters(&mut commands, &names, &caller));
             for command in commands.into_iter().filter(|_| !dry_run) {
-                self.propose_audited(command, &audit_entry(&cluster, &by)).await?;
+                self.propose_audited(command, &audit_entry(&cluster, &caller)).await?;
             }
         }
         for ((from, name), planned) in chosen.iter().zip(names).zip(topics) {
@@ -240,7 +245,7 @@ impl Archive {
             let mut obstacle = create().await?;
             if obstacle.is_some()
                 && !self.context.current_image().await?.erased_topics().contains(&from.id)
-                && self.remove_placeholder(name, &by, dry_run).await?
+                && self.remove_placeholder(name, &caller, dry_run).await?
             {
                 obstacle = if dry_run { None } else { create().await? };
                 // The offsets must refer to the restored topic.
@@ -264,7 +269,7 @@ impl Archive {
         report.groups = with_offsets.len() as u64;
         if topic.is_none() {
             report.quotas = settings.quotas.len() as u64;
-            if by.is_admin {
+            if caller.is_admin() {
                 (report.users, report.acls) = (settings.users.len() as u64, settings.acls.len() as u64);
             } else if !settings.users.is_empty() || !settings.acls.is_empty() {
                 let warning =

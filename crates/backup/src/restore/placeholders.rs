@@ -20,7 +20,7 @@ use crate::Archive;
 use chronik_cluster::calls::{JsonCall, Method, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_metadata::{BrokerId, Command, Topic};
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, failure};
 use chronik_node::data::topics::auto_created::is_auto_created;
 use chronik_raft::GroupId;
@@ -123,15 +123,15 @@ impl Archive {
     pub(super) async fn remove_placeholder(
         &self,
         name: &str,
-        by: &Requester,
+        caller: &Caller,
         dry_run: bool,
     ) -> Result<bool, ServiceError> {
         let Some(topic) = self.context.metadata.image().topic(name).cloned() else { return Ok(false) };
         let is_placeholder = self.is_placeholder(&topic).await && (dry_run || self.fence(&topic).await);
         if is_placeholder && !dry_run {
             let note = self.audit.note_entry(AuditEntry {
-                key_id: by.key_id.clone(),
-                key_name: by.key_name.clone(),
+                key_id: caller.key_id.clone(),
+                key_name: caller.key_name.clone(),
                 action: "topic.delete".to_owned(),
                 object: format!("topic {name}"),
                 reason: "a restore replaces this empty, automatically created topic".to_owned(),

@@ -26,6 +26,7 @@ use futures::future::BoxFuture;
 
 use super::problem::{problem, respond};
 use crate::Node;
+use chronik_admin::ambient::{caller, consequences};
 use chronik_admin::{
     AdminBackend, BackupAdmin, FirstKey, GroupAdmin, Neighbours, NodeAdmin, Observe, PartitionAdmin,
     ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,
@@ -38,19 +39,21 @@ use chronik_status::ClusterSnapshot;
 
 impl TopicAdmin for Node {
     fn create_topic(&self, request: CreateTopicRequest) -> ResponseFuture<TopicAnswer> {
-        respond(&self.topic_changes, async move |topics| topics.create_topic(request).await)
+        respond(&self.topic_changes, async move |topics| topics.create_topic(request, &caller()).await)
     }
 
     fn alter_topic(&self, topic: String, request: AlterTopicRequest) -> ResponseFuture<TopicAnswer> {
-        respond(&self.topic_changes, async move |topics| topics.alter_topic(topic, request).await)
+        respond(&self.topic_changes, async move |topics| {
+            topics.alter_topic(topic, request, &caller(), &consequences()).await
+        })
     }
 
     fn delete_topic(&self, topic: String, request: DeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
-        respond(&self.topic_changes, async move |topics| topics.delete_topic(topic, request).await)
+        respond(&self.topic_changes, async move |topics| topics.delete_topic(topic, request, &caller()).await)
     }
 
     fn trim_topic(&self, topic: String, request: TrimTopicRequest) -> ResponseFuture<TrimTopicAnswer> {
-        respond(&self.topic_changes, async move |topics| topics.trim_topic(topic, request).await)
+        respond(&self.topic_changes, async move |topics| topics.trim_topic(topic, request, &caller()).await)
     }
 
     fn erase_topic(&self, topic: String, request: EraseTopicRequest) -> ResponseFuture<TopicErasures> {
@@ -70,11 +73,13 @@ impl TopicAdmin for Node {
     }
 
     fn undelete_topic(&self, topic: String, request: UndeleteTopicRequest) -> ResponseFuture<TopicAnswer> {
-        respond(&self.topic_changes, async move |topics| topics.undelete_topic(topic, request).await)
+        respond(&self.topic_changes, async move |topics| {
+            topics.undelete_topic(topic, request, &caller()).await
+        })
     }
 
     fn topic_clients(&self, topic: String) -> ResponseFuture<TopicClients> {
-        respond(&self.topic_changes, async move |topics| topics.topic_clients(topic).await)
+        respond(&self.topic_changes, async move |topics| topics.topic_clients(topic, &caller()).await)
     }
 }
 
@@ -86,7 +91,7 @@ impl PartitionAdmin for Node {
         request: TransferLeaderRequest,
     ) -> ResponseFuture<TransferLeaderAnswer> {
         respond(&self.placement, async move |placement| {
-            placement.transfer_leader(topic, partition, request).await
+            placement.transfer_leader(topic, partition, request, &caller()).await
         })
     }
 
@@ -98,7 +103,9 @@ impl PartitionAdmin for Node {
         request: MoveReplicasRequest,
     ) -> ResponseFuture<OperationView> {
         respond(&self.placement, async move |placement| {
-            placement.move_replicas(&topic, partition, expected_epoch, request).await
+            placement
+                .move_replicas(&topic, partition, expected_epoch, request, &caller(), &consequences())
+                .await
         })
     }
 
@@ -130,7 +137,9 @@ impl BackupAdmin for Node {
     }
 
     fn verify_backup(&self, topic: String, partition: i32, from: i64) -> ResponseFuture<LogVerification> {
-        respond(&self.archive, async move |archive| archive.verify_step(topic, partition, from).await)
+        respond(&self.archive, async move |archive| {
+            archive.verify_step(topic, partition, from, &caller()).await
+        })
     }
 
     fn verify_backup_metadata(&self, after: String) -> ResponseFuture<MetadataVerification> {
@@ -140,9 +149,9 @@ impl BackupAdmin for Node {
     fn restore(
         &self,
         request: RestoreRequest,
-        by: chronik_node::base::caller::Requester,
+        by: chronik_node::base::caller::Caller,
     ) -> ResponseFuture<RestoreResult> {
-        respond(&self.archive, async move |archive| archive.restore(request, by).await)
+        respond(&self.archive, async move |archive| archive.restore(request, &by, &consequences()).await)
     }
 
     fn promote(&self, request: PromoteRequest) -> ResponseFuture<Promoted> {
@@ -167,29 +176,39 @@ impl GroupAdmin for Node {
     }
 
     fn describe_group(&self, group: String) -> ResponseFuture<GroupInfo> {
-        respond(&self.consumer_groups, async move |groups| groups.describe_group(&group).await)
+        respond(&self.consumer_groups, async move |groups| groups.describe_group(&group, &caller()).await)
     }
 
     fn reset_offsets(&self, group: String, request: ResetOffsetsRequest) -> ResponseFuture<OffsetsReport> {
-        respond(&self.consumer_groups, async move |groups| groups.reset_offsets(group, request).await)
+        respond(&self.consumer_groups, async move |groups| {
+            groups.reset_offsets(group, request, &caller(), &consequences()).await
+        })
     }
 
     fn copy_offsets(&self, group: String, request: CopyOffsetsRequest) -> ResponseFuture<OffsetsReport> {
-        respond(&self.consumer_groups, async move |groups| groups.copy_offsets(group, request).await)
+        respond(&self.consumer_groups, async move |groups| {
+            groups.copy_offsets(group, request, &caller(), &consequences()).await
+        })
     }
 
     fn delete_offsets(&self, group: String, request: DeleteOffsetsRequest) -> ResponseFuture<DeletedOffsets> {
-        respond(&self.consumer_groups, async move |groups| groups.delete_topic_offsets(group, request).await)
+        respond(&self.consumer_groups, async move |groups| {
+            groups.delete_topic_offsets(group, request, &caller(), &consequences()).await
+        })
     }
 
     fn delete_group(&self, group: String, request: DeleteGroupRequest) -> ResponseFuture<GroupAnswer> {
-        respond(&self.consumer_groups, async move |groups| groups.delete_group(group, request.dry_run).await)
+        respond(&self.consumer_groups, async move |groups| {
+            groups.delete_group(group, request.dry_run, &caller(), &consequences()).await
+        })
     }
 }
 
 impl UndoAdmin for Node {
     fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult> {
-        respond(&self.undo, async move |undo| undo.undo(&object, &change, dry_run).await)
+        respond(&self.undo, async move |undo| {
+            undo.undo(&object, &change, dry_run, &caller(), &consequences()).await
+        })
     }
 }
 
@@ -278,7 +297,7 @@ impl AdminBackend for Node {
     }
 
     fn rebalance(&self, request: RebalanceRequest) -> ResponseFuture<OperationView> {
-        respond(&self.placement, async move |placement| placement.rebalance(request).await)
+        respond(&self.placement, async move |placement| placement.rebalance(request, &consequences()).await)
     }
 
     fn operations(&self) -> ResponseFuture<Operations> {
@@ -299,11 +318,12 @@ impl AdminBackend for Node {
     }
 
     fn clients(&self, filter: ClientFilter) -> ResponseFuture<ClientActivity> {
-        respond(&self.status, |status| status.clients(filter, self.access.acl_authorizer()))
+        let authorizer = self.access.acl_authorizer();
+        respond(&self.status, async move |status| status.clients(filter, authorizer, &caller()).await)
     }
 
     fn traffic(&self, filter: TrafficFilter) -> ResponseFuture<RackTraffic> {
-        respond(&self.status, async move |status| status.traffic(filter).await)
+        respond(&self.status, async move |status| status.traffic(filter, &caller()).await)
     }
 
     fn connections(&self) -> Vec<Arc<chronik_kafka::ConnectionStats>> {

@@ -104,7 +104,9 @@ impl Backend for Node {
                 (node.audit.note(&by, "acl.create", binding.to_string(), false), Subject::Acl { binding })
             });
             let notes = notes.collect();
-            let (notes, created) = Audit::track(notes, node.access.add_acls(bindings)).await;
+            let access = &node.access;
+            let create = |consequences| async move { access.add_acls(bindings, &consequences).await };
+            let (notes, created) = Audit::track(notes, create).await;
             let created: Vec<Result<(), Failure>> =
                 created.into_iter().map(|one| one.map_err(failure)).collect();
             for (note, created) in notes.into_iter().zip(&created) {
@@ -147,8 +149,11 @@ impl Backend for Node {
                 )
             });
             let notes = notes.collect();
-            let (notes, altered) =
-                Audit::track(notes, node.access.change_quotas(changes, validate_only)).await;
+            let access = &node.access;
+            let alter = |consequences| async move {
+                access.change_quotas(changes, validate_only, &consequences).await
+            };
+            let (notes, altered) = Audit::track(notes, alter).await;
             let altered = altered.map_err(failure);
             node.audit.end_all(notes, &altered);
             altered
@@ -307,7 +312,9 @@ impl Backend for Node {
             let (node, by) = (&node, &by);
             let grow = |topic: MorePartitions| async move {
                 let object = format!("topic {}", topic.topic);
-                let grown = node.topics.create_partitions(topic, validate_only, timeout);
+                let grown = |consequences| async move {
+                    node.topics.create_partitions(topic, validate_only, timeout, &consequences).await
+                };
                 let (what, sets) = (("topic.alter", object), vec!["partitions".to_owned()]);
                 node.audit.audited_values(by, what, Some(sets), validate_only, grown).await
             };
@@ -377,14 +384,14 @@ impl Backend for Node {
                     ConfigResource::Group(_) => ("group.alter", object),
                     ConfigResource::ClientMetrics(_) => ("subscription.alter", object),
                 };
-                let altered = async {
+                let altered = |consequences| async move {
                     let sources = match &change.resource {
                         ConfigResource::Group(id) => {
                             node.consumer_groups.check_change(id, &change.change).await?
                         }
                         _ => BTreeSet::new(),
                     };
-                    node.topics.alter_config(by, change, &sources, validate_only).await
+                    node.topics.alter_config(by, change, &sources, validate_only, &consequences).await
                 };
                 node.audit.audited_values(by, what, sets, validate_only, altered).await
             };
@@ -409,8 +416,12 @@ impl Backend for Node {
             let (node, by) = (&node, &by);
             let reassign = |change: Reassign| async move {
                 let object = format!("partition {}-{}", change.topic.name, change.partition);
-                let reassigned = node.placement.reassign(change, allow_replication_factor_change, timeout);
-                node.audit.audited(by, "replicas.move", object, false, reassigned).await
+                let reassigned = |consequences| async move {
+                    node.placement
+                        .reassign(change, allow_replication_factor_change, timeout, &consequences)
+                        .await
+                };
+                node.audit.audited_values(by, ("replicas.move", object), None, false, reassigned).await
             };
             concurrently_by(changes, |change| Some((change.topic.id, change.partition)), reassign).await
         }

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use chronik_admin::ambient::{caller, consequences};
 use chronik_admin::{Linking, ResponseFuture};
 use chronik_admin_types::v1::{
     ChangeLinkRequest, CompareLinkRequest, LinkAnswer, LinkComparison, LinkInfo, LinkVerification, Links,
     NewLinkRequest, PromoteLinkedRequest, PromotionReport, ReattachRequest, Reattachment, Role,
     UpdateLinkRequest, VerifyLinkRequest,
 };
+use chronik_node::base::caller::Caller;
 
 use super::problem::{problem, respond};
 use crate::Node;
@@ -19,7 +21,7 @@ impl Linking for Node {
     }
 
     fn link_for(&self, name: String, role: Role) -> ResponseFuture<LinkInfo> {
-        respond(&self.links, async move |links| links.describe(&name, role).await)
+        respond(&self.links, async move |links| links.describe(&name, &Caller { role, ..caller() }).await)
     }
 
     fn link_principals(&self, name: &str) -> BTreeMap<String, String> {
@@ -28,11 +30,11 @@ impl Linking for Node {
     }
 
     fn create_link(&self, request: NewLinkRequest) -> ResponseFuture<LinkAnswer> {
-        respond(&self.links, async move |links| links.create(request).await)
+        respond(&self.links, async move |links| links.create(request, &consequences()).await)
     }
 
     fn alter_link(&self, name: String, request: UpdateLinkRequest) -> ResponseFuture<LinkAnswer> {
-        respond(&self.links, async move |links| links.alter(&name, request).await)
+        respond(&self.links, async move |links| links.alter(&name, request, &consequences()).await)
     }
 
     fn pause_link(
@@ -47,7 +49,9 @@ impl Linking for Node {
     fn reattach(&self, name: String, request: ReattachRequest) -> ResponseFuture<Reattachment> {
         let (links, topics) = (self.links.clone(), self.topic_changes.clone());
         Box::pin(async move {
-            chronik_operations::reattach::reattach(&links, &topics, &name, request).await.map_err(problem)
+            chronik_operations::reattach::reattach(&links, &topics, &name, request, &caller())
+                .await
+                .map_err(problem)
         })
     }
 
@@ -61,11 +65,13 @@ impl Linking for Node {
         run: Option<String>,
         role: Role,
     ) -> ResponseFuture<PromotionReport> {
-        respond(&self.links, async move |links| links.promote(request, run, role).await)
+        respond(&self.links, async move |links| {
+            links.promote(request, run, &Caller { role, ..caller() }).await
+        })
     }
 
     fn compare_link(&self, name: String, request: CompareLinkRequest) -> ResponseFuture<LinkComparison> {
-        respond(&self.links, async move |links| links.compare(name, request).await)
+        respond(&self.links, async move |links| links.compare(name, request, &caller()).await)
     }
 
     fn verify_link_completely(
@@ -73,10 +79,10 @@ impl Linking for Node {
         topic: String,
         request: VerifyLinkRequest,
     ) -> ResponseFuture<LinkVerification> {
-        respond(&self.links, async move |links| links.verify_completely(&topic, request).await)
+        respond(&self.links, async move |links| links.verify_completely(&topic, request, &caller()).await)
     }
 
     fn verify_link(&self, topic: String, request: VerifyLinkRequest) -> ResponseFuture<LinkVerification> {
-        respond(&self.links, async move |links| links.verify(&topic, request).await)
+        respond(&self.links, async move |links| links.verify(&topic, request, &caller()).await)
     }
 }

@@ -7,6 +7,7 @@ use chronik_admin_types::v1::{
 
 use super::problem::respond;
 use crate::Node;
+use chronik_admin::ambient::caller;
 use chronik_admin::{RecordClient, RecordStore, ResponseFuture};
 use chronik_kafka::backend::Identity;
 use tokio::time::Instant;
@@ -24,18 +25,20 @@ impl RecordStore for Node {
     }
 
     fn record_offsets(&self, topic: String, request: RecordOffsetsRequest) -> ResponseFuture<RecordOffsets> {
-        respond(&self.record_access, async move |records| records.offsets(&topic, request).await)
+        respond(&self.record_access, async move |records| records.offsets(&topic, request, &caller()).await)
     }
 
     fn read_records(&self, topic: String, request: ReadRecordsRequest) -> ResponseFuture<RecordPage> {
-        respond(&self.record_access, async move |records| records.read(&topic, request).await)
+        respond(&self.record_access, async move |records| records.read(&topic, request, &caller()).await)
     }
 
     fn new_producer(&self, topic: String, request: ProducerRequest) -> ResponseFuture<ProducerInfo> {
-        respond(&self.record_access, async move |records| records.new_producer(&topic, request).await)
+        respond(&self.record_access, async move |records| {
+            records.new_producer(&topic, request, &caller()).await
+        })
     }
 
     fn write_records(&self, topic: String, request: WriteRecordsRequest) -> ResponseFuture<WrittenRecords> {
-        respond(&self.record_access, async move |records| records.write(&topic, request).await)
+        respond(&self.record_access, async move |records| records.write(&topic, request, &caller()).await)
     }
 }

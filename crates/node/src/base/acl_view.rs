@@ -30,22 +30,7 @@ impl PartialEq for ViewId {
     }
 }
 
-tokio::task_local! {
-    static VIEW: AclView;
-}
-
 impl AclView {
-    /// The view of the running handler's caller. `None` if the caller is unbound, and outside of a handler, so a
-    /// spawned task must be given the view.
-    pub fn current() -> Option<Self> {
-        VIEW.try_with(Clone::clone).ok()
-    }
-
-    /// Runs a handler with this view.
-    pub async fn scope<T>(self, handler: impl Future<Output = T>) -> T {
-        VIEW.scope(self, handler).await
-    }
-
     /// Creates the view of a key that is bound to `principal` and used from `address`.
     pub fn new(authorizer: Arc<Authorizer>, principal: &str, key_id: &str, address: IpAddr) -> Self {
         let host = host_text(address).into();
@@ -147,9 +132,4 @@ impl AclView {
     pub fn require_on_cluster(&self, operation: Operation) -> Result<(), ServiceError> {
         self.require(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
-}
-
-/// Whether the running handler's caller is unbound, or its view passes the test.
-pub fn is_allowed(test: impl FnOnce(&AclView) -> bool) -> bool {
-    VIEW.try_with(test).unwrap_or(true)
 }

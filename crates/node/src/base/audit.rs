@@ -15,8 +15,8 @@ use chronik_admin_types::v1::AuditEntry;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 
-use chronik_history::exact::{self, BySubject};
-use chronik_history::{Note, Recorder, Subject, destructive};
+use chronik_history::exact::BySubject;
+use chronik_history::{Consequences, Note, Recorder, Subject};
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
 
@@ -67,9 +67,13 @@ impl Audit {
     }
 
     /// Waits for a change of several subjects, and adds the exact values of each subject to its entry.
-    pub async fn track<T>(notes: Vec<(Note, Subject)>, change: impl Future<Output = T>) -> (Vec<Note>, T) {
-        let (result, exact) = exact::collect(change).await;
-        let mut exact = BySubject::new(exact);
+    pub async fn track<F: Future>(
+        notes: Vec<(Note, Subject)>,
+        change: impl FnOnce(Consequences) -> F,
+    ) -> (Vec<Note>, F::Output) {
+        let consequences = Consequences::default();
+        let result = Box::pin(change(consequences.clone())).await;
+        let mut exact = BySubject::new(consequences.take_exact());
         let notes = notes.into_iter().map(|(mut note, subject)| {
             note.set_exact(exact.take(subject));
             note
@@ -99,25 +103,27 @@ impl Audit {
         dry_run: bool,
         change: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        self.audited_values(by, (action, object), None, dry_run, change).await
+        self.audited_values(by, (action, object), None, dry_run, |_| change).await
     }
 
-    /// Like `audited`, for a change that sets the values with these names; `None` if the names are not known.
-    pub async fn audited_values<T>(
+    /// Like `audited`, for a change that has consequences. It sets the values with these names; `None` if the names
+    /// are not known.
+    pub async fn audited_values<T, F: Future<Output = Result<T, Failure>>>(
         &self,
         by: &Identity,
         (action, object): (&str, String),
         names: Option<Vec<String>>,
         dry_run: bool,
-        change: impl Future<Output = Result<T, Failure>>,
+        change: impl FnOnce(Consequences) -> F,
     ) -> Result<T, Failure> {
         let mut note = self.note(by, action, object, dry_run);
         if let Some(names) = names {
             note.sets(names);
         }
-        let ((result, mut exact), hazards) = destructive::collect(exact::collect(change)).await;
-        note.add_hazards(hazards);
-        note.set_exact(exact.pop());
+        let consequences = Consequences::default();
+        let result = Box::pin(change(consequences.clone())).await;
+        note.add_hazards(consequences.take_hazards());
+        note.set_exact(consequences.take_exact().pop());
         self.end(note, result.as_ref().err().map(|failure| failure.error));
         result
     }

@@ -35,12 +35,6 @@ impl Caller {
         Self::unbound(Role::Read)
     }
 
-    /// The caller of a Kafka request. The Kafka layer authorizes the request and filters the response, so this caller
-    /// sees every name.
-    pub fn kafka_client() -> Self {
-        Self::node()
-    }
-
     /// An anonymous caller with this role, whom no ACL limits.
     pub fn unbound(role: Role) -> Self {
         let rights = Right::in_effect(role, &BTreeSet::new());
@@ -80,30 +74,5 @@ impl Caller {
     /// Rejects an operation that the caller's ACLs do not allow.
     pub fn require(&self, operation: Operation, kind: ResourceType, name: &str) -> Result<(), ServiceError> {
         self.view.as_ref().map_or(Ok(()), |view| view.require(operation, kind, name))
-    }
-}
-
-/// The key behind a request whose effect depends on its role.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Requester {
-    /// The id of the key.
-    pub key_id: String,
-    /// Its name.
-    pub key_name: String,
-    /// Whether it has the role `admin`.
-    pub is_admin: bool,
-    /// Its rights to records, including those of its role.
-    pub rights: BTreeSet<Right>,
-}
-
-impl Requester {
-    /// Whether it may read records.
-    pub fn may_read_records(&self) -> bool {
-        self.rights.contains(&Right::ReadRecords)
-    }
-
-    /// Whether it may both read and write records.
-    pub fn has_record_rights(&self) -> bool {
-        [Right::ReadRecords, Right::WriteRecords].iter().all(|right| self.rights.contains(right))
     }
 }

@@ -10,6 +10,7 @@ use chronik_admin_types::ErrorCode;
 use chronik_util::nearest;
 use kafka_protocol::error::ResponseError;
 
+use crate::base::caller::Caller;
 use chronik_cluster::ProposalError;
 use chronik_cluster::calls::CallError;
 use chronik_kafka::backend::Failure;
@@ -227,9 +228,10 @@ pub fn unknown(code: ErrorCode, message: String, similar: Option<&str>, list: &s
     ServiceError::new(ErrorKind::NotFound, code, message, format!("{suggestion}see {list}"))
 }
 
-pub fn unknown_topic(image: &MetadataImage, name: &str) -> ServiceError {
+/// The error for a topic that does not exist. It suggests the nearest name that the caller may see.
+pub fn unknown_topic(image: &MetadataImage, name: &str, caller: &Caller) -> ServiceError {
     let mut names: Vec<&str> = image.topics().map(|t| t.name.as_str()).collect();
-    names.retain(|name| crate::base::acl_view::is_allowed(|view| view.sees_topic(name)));
+    names.retain(|name| caller.sees_topic(name));
     let message = format!("topic '{}' does not exist", shortened(name));
     unknown(ErrorCode::UnknownTopic, message, nearest(name, &names), "chronikctl topic list")
 }
@@ -270,16 +272,21 @@ pub fn listed(names: impl IntoIterator<Item = String>) -> Option<String> {
     (!shown.is_empty()).then(|| shown.join(", "))
 }
 
-pub fn topic_named<'a>(image: &'a MetadataImage, name: &str) -> Result<&'a Topic, ServiceError> {
-    image.topic(name).map(AsRef::as_ref).ok_or_else(|| unknown_topic(image, name))
+pub fn topic_named<'a>(
+    image: &'a MetadataImage,
+    name: &str,
+    caller: &Caller,
+) -> Result<&'a Topic, ServiceError> {
+    image.topic(name).map(AsRef::as_ref).ok_or_else(|| unknown_topic(image, name, caller))
 }
 
 pub fn partition_named<'a>(
     image: &'a MetadataImage,
     topic: &str,
     partition: i32,
+    caller: &Caller,
 ) -> Result<&'a Partition, ServiceError> {
-    let found = topic_named(image, topic)?;
+    let found = topic_named(image, topic, caller)?;
     let index = usize::try_from(partition).ok();
     index.and_then(|index| found.partitions.get(index)).ok_or_else(|| {
         let last = found.partitions.len().saturating_sub(1);

@@ -8,30 +8,31 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::Hazards;
 use chronik_cluster::ProposalError;
-use chronik_history::{ExactChange, destructive, exact, redundancy};
+use chronik_history::{Consequences, ExactChange, destructive, redundancy};
 use chronik_metadata::{Command, EXPIRY_LEVEL, Outcome, REVISION_LEVEL, Revision};
 use uuid::Uuid;
 
 use crate::base::context::Context;
 
 impl Context {
-    /// [Reports](destructive::report) the hazards of a command or of its dry run. Returns the topics whose records are
-    /// at risk.
-    pub fn classify(&self, command: &Command) -> BTreeMap<Uuid, Hazards> {
+    /// Adds the hazards of a command or of its dry run to its consequences. Returns the topics whose records are at
+    /// risk.
+    pub fn classify(&self, command: &Command, consequences: &Consequences) -> BTreeMap<Uuid, Hazards> {
         let (image, defaults) = (self.metadata.image(), self.topic_defaults());
-        destructive::report(redundancy::of_settings(&image, command, &defaults));
+        consequences.add_hazards(redundancy::of_settings(&image, command, &defaults));
         let at_risk = destructive::of_settings(&image, command, &defaults);
-        destructive::report(at_risk.values().flatten().copied());
+        consequences.add_hazards(at_risk.values().flatten().copied());
         at_risk
     }
 
-    /// Proposes a command. If it can be tracked, [reports](exact::report) a revision for each of its subjects.
+    /// Proposes a command. If it can be tracked, its consequences get a revision for each of its subjects.
     pub async fn propose_tracked(
         &self,
         command: Command,
         timeout: Duration,
+        consequences: &Consequences,
     ) -> Result<Outcome, ProposalError> {
-        let at_risk = self.classify(&command);
+        let at_risk = self.classify(&command, consequences);
         let Some(subjects) = command.subjects().filter(|_| self.metadata.image().level() >= REVISION_LEVEL)
         else {
             return self.metadata.propose(command, timeout).await;
@@ -45,7 +46,7 @@ impl Context {
                 for subject in subjects.into_keys() {
                     let values = changed.remove(&subject).unwrap_or_default();
                     let revision = Revision { subject, values };
-                    exact::report(match logs.take().filter(|_| !revision.values.is_empty()) {
+                    consequences.add_exact(match logs.take().filter(|_| !revision.values.is_empty()) {
                         Some(logs) => ExactChange::Destructive { revision, logs },
                         None => ExactChange::Metadata(revision),
                     });

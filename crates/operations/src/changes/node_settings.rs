@@ -10,7 +10,6 @@ use chronik_admin_types::v1::{
 };
 use chronik_config::live::{self, LiveError};
 use chronik_config::policy::Setting;
-use chronik_history::destructive;
 use chronik_metadata::{
     Command, MetadataImage, Outcome, THROTTLES, default_names, defaulted_by, describe_defaults,
 };
@@ -18,6 +17,7 @@ use chronik_util::nearest;
 use tokio::time::Instant;
 
 use super::policy;
+use chronik_history::Consequences;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{ErrorKind, ServiceError, TIMEOUT, invalid};
 
@@ -62,13 +62,17 @@ pub fn topic_defaults_of(context: &Context, changes: &[ChangedValue]) -> Changes
 }
 
 /// Changes values, and waits until this node has applied them.
-pub async fn alter(context: &Context, request: AlterSettingsRequest) -> Result<SettingsReport, ServiceError> {
+pub async fn alter(
+    context: &Context,
+    request: AlterSettingsRequest,
+    consequences: &Consequences,
+) -> Result<SettingsReport, ServiceError> {
     let AlterSettingsRequest { node_id, settings, dry_run, reason: _ } = request;
     let mut confirmed = BTreeMap::new();
     let (previous, values) = if settings.keys().any(|name| defaulted_by(name).is_some()) {
-        alter_topic_defaults(context, node_id, settings, dry_run).await?
+        alter_topic_defaults(context, node_id, settings, dry_run, consequences).await?
     } else {
-        alter_node_settings(context, node_id, settings, dry_run, &mut confirmed).await?
+        alter_node_settings(context, node_id, settings, dry_run, &mut confirmed, consequences).await?
     };
     let mut overridden_by = list(context).settings;
     overridden_by.retain(|own| node_id.is_none() && own.node_id.is_some() && values.contains_key(&own.name));
@@ -91,6 +95,7 @@ async fn alter_node_settings(
     settings: Changes,
     dry_run: bool,
     confirmed: &mut BTreeMap<String, ChangedValue>,
+    consequences: &Consequences,
 ) -> Result<(Values, Changes), ServiceError> {
     let metadata = &context.metadata;
     let has_policy = settings.keys().any(|name| Setting::named(name).is_some());
@@ -99,9 +104,10 @@ async fn alter_node_settings(
     let command = Command::AlterNodeSettings { node: node_id, changes: values.clone() };
     let mut after = (*before).clone();
     let planned = after.apply(command.clone());
-    destructive::report(policy::hazards(&before, &after));
+    consequences.add_hazards(policy::hazards(&before, &after));
     *confirmed = policy::confirmed(&before, &after);
-    let outcome = if dry_run { planned? } else { context.propose_tracked(command, TIMEOUT).await? };
+    let outcome =
+        if dry_run { planned? } else { context.propose_tracked(command, TIMEOUT, consequences).await? };
     let Outcome::NodeSettingsAltered { previous } = outcome else {
         let message = "the metadata returned the outcome of another command";
         return Err(ServiceError::new(
@@ -129,6 +135,7 @@ async fn alter_topic_defaults(
     broker: Option<i32>,
     mut changes: Changes,
     dry_run: bool,
+    consequences: &Consequences,
 ) -> Result<(Values, Changes), ServiceError> {
     if let Some(other) = changes.keys().find(|name| defaulted_by(name).is_none()) {
         context.config.check_live(other).map_err(|error| rejection(context, &error))?;
@@ -143,9 +150,9 @@ async fn alter_topic_defaults(
         *value = after.broker_settings().of(broker).get(name).cloned();
     }
     if dry_run {
-        context.classify(&command);
+        context.classify(&command, consequences);
     } else {
-        context.propose_tracked(command, TIMEOUT).await?;
+        context.propose_tracked(command, TIMEOUT, consequences).await?;
         let is_applied = |image: &MetadataImage| has_all(image.broker_settings().of(broker), &changes);
         context.metadata.wait_for(Instant::now() + TIMEOUT, is_applied).await;
     }

@@ -3,24 +3,24 @@
 use chronik_acl::ResourceType;
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{Effect, GroupLoss, TopicClient};
-use chronik_node::base::acl_view::AclView;
+use chronik_node::base::caller::Caller;
 
 /// The beginnings of the rows that stand for a group and not for a client.
 const GROUP_ROWS: [&str; 2] = ["dead letters of group ", "Streams application "];
 
-/// Replaces the groups and clients that the running handler's caller may not see.
-pub fn hide_dependants(effect: &mut Effect) {
-    let Some(view) = AclView::current() else { return };
+/// Replaces the groups and clients that the caller may not see.
+pub(super) fn hide_dependants(effect: &mut Effect, caller: &Caller) {
+    let Some(view) = &caller.view else { return };
     let hidden: Vec<_> = effect.groups.extract_if(.., |loss| !view.sees_group(&loss.group)).collect();
     if let Some(records) = hidden.iter().map(|loss| loss.records).max() {
         effect.groups.push(GroupLoss { group: counted(hidden.len(), "hidden group"), records });
     }
-    clients(&mut effect.clients);
+    clients(&mut effect.clients, caller);
 }
 
-/// Replaces the clients that the running handler's caller may not see.
-pub fn clients(clients: &mut Vec<TopicClient>) {
-    let Some(view) = AclView::current() else { return };
+/// Replaces the clients that the caller may not see.
+pub(super) fn clients(clients: &mut Vec<TopicClient>, caller: &Caller) {
+    let Some(view) = &caller.view else { return };
     let is_visible = |client: &TopicClient| match &*client.principal {
         "" => {
             GROUP_ROWS.iter().filter_map(|it| client.client_id.strip_prefix(it)).any(|it| view.sees_group(it))

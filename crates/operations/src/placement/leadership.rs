@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::Placement;
 use chronik_cluster::leaders::is_drained;
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Partition, brokers_of, listed};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, TIMEOUT, conflict, invalid, partition_named, unavailable};
 use chronik_raft::GroupId;
 
@@ -68,9 +69,10 @@ impl Placement {
         topic: String,
         partition: i32,
         request: TransferLeaderRequest,
+        caller: &Caller,
     ) -> Result<TransferLeaderAnswer, ServiceError> {
         let image = self.context.metadata.image();
-        let found = partition_named(&image, &topic, partition)?;
+        let found = partition_named(&image, &topic, partition, caller)?;
         let name = format!("{topic}-{partition}");
         let replicas = brokers_of(&found.replicas);
         let Some(to) = request.to.or_else(|| replicas.first().copied()) else {

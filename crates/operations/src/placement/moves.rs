@@ -5,8 +5,10 @@ use chronik_admin_types::v1::MoveReplicasRequest;
 use chronik_admin_types::{BlockedOn, OperationView};
 
 use super::Placement;
+use chronik_history::Consequences;
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{BrokerId, OperationKind, brokers_of};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ErrorKind, ServiceError, partition_named};
 use chronik_planner::{Move, Plan, Why};
 
@@ -17,10 +19,12 @@ impl Placement {
         index: i32,
         expected_epoch: Option<i32>,
         request: MoveReplicasRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<OperationView, ServiceError> {
         let MoveReplicasRequest { replicas, dry_run, .. } = request;
         let image = self.context.metadata.image();
-        let partition = partition_named(&image, topic, index)?;
+        let partition = partition_named(&image, topic, index, caller)?;
         let name = format!("{topic}-{index}");
         let epoch = self.context.leadership(partition.group).map(|l| leader_epoch(l.term));
         check_epoch(&name, epoch, expected_epoch)?;
@@ -46,6 +50,7 @@ impl Placement {
         // Once the operation has started, its move is in the metadata and not in the plan.
         let moves = if dry_run && planned.from != planned.to { vec![planned] } else { Vec::new() };
         let plan = Plan { moves, blockers: Vec::new() };
+        self.classify(&image, &kind, consequences);
         let mut view = self.begin(&image, simulated, kind, plan, dry_run, &reports).await?;
         if dry_run {
             view.blocked_on.extend(down);

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::Placement;
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_cluster::view::raft_id;
-use chronik_history::{destructive, redundancy};
+use chronik_history::{Consequences, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Outcome, Partition, brokers_of};
 use chronik_node::base::errors::{call_failure, failure};
@@ -72,6 +72,7 @@ impl Placement {
         change: Reassign,
         any_factor: bool,
         timeout: Duration,
+        consequences: &Consequences,
     ) -> Result<(), Failure> {
         let unknown = || Failure::from(ResponseError::UnknownTopicOrPartition);
         let group = self.context.group_of(&change.topic.id, change.partition).ok_or_else(unknown)?;
@@ -84,7 +85,7 @@ impl Placement {
         let (was_moving, wanted) = {
             let image = self.context.metadata.image();
             let (_, _, partition) = image.partition(group).ok_or_else(unknown)?;
-            destructive::report(
+            consequences.add_hazards(
                 change.replicas.as_ref().and_then(|to| redundancy::of_move(partition, to.len())),
             );
             let mut expected = (*image).clone();

@@ -9,7 +9,6 @@ use chronik_acl::Authorizer;
 use chronik_admin_types::v1::{ClientActivity, ClientFilter};
 use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_coordinator::{GroupReport, MemberReport};
-use chronik_node::base::acl_view::AclView;
 use chronik_status::clients::{Clients, Evidence, GroupState, Member};
 use chronik_util::blocking;
 use chronik_vitals::{Report, Selection};
@@ -17,6 +16,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::{StatusService, visible_clients};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, stopping};
 use chronik_node::base::key_roles::role_denies;
 use chronik_node::data::topics::auto_created::is_auto_created;
@@ -39,17 +39,18 @@ impl StatusService {
         self: Arc<Self>,
         filter: ClientFilter,
         authorizer: Option<Arc<Authorizer>>,
+        caller: &Caller,
     ) -> Result<ClientActivity, ServiceError> {
         let ClientFilter { name, client_id, principal, software, node, topic, partition, window_secs, limit } =
             filter;
-        let image = self.image_with(topic.as_deref(), node).await?;
+        let image = self.image_with(topic.as_deref(), node, caller).await?;
         let topic = topic.and_then(|name| Some((image.topic(&name)?.id, name)));
         let window_ms = window_secs.unwrap_or(DEFAULT_WINDOW_SECS).max(1).saturating_mul(1000);
         let also_named = BTreeSet::new();
         let mut selection =
             Selection { window_ms, name, also_named, client_id, principal, software, topic, partition };
         let nodes = node.map_or_else(|| self.context.members(), |node| vec![node]);
-        let view = AclView::current();
+        let view = caller.view.clone();
         let collect = async |selection: &Selection| {
             let request = ClientsRequest(selection.clone());
             let (snapshot, responses) = tokio::join!(

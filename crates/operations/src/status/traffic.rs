@@ -11,7 +11,6 @@ use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
 use chronik_config::settings;
 use chronik_kafka::{ClientBytes, RecordApi};
 use chronik_metadata::{BrokerId, MetadataImage};
-use chronik_node::base::acl_view::AclView;
 use chronik_raft::GroupId;
 use chronik_status::traffic::{Meters, report};
 use chronik_util::blocking;
@@ -19,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::StatusService;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, stopping, topic_named, unknown};
 
 /// Requests the flows that a node has counted.
@@ -45,11 +45,12 @@ impl StatusService {
         &self,
         topic: Option<&str>,
         node: Option<BrokerId>,
+        caller: &Caller,
     ) -> Result<Arc<MetadataImage>, ServiceError> {
         let mut image = self.context.metadata.image();
         if let Some(topic) = topic.filter(|topic| image.topic(topic).is_none()) {
             image = self.context.current_image().await?;
-            topic_named(&image, topic)?;
+            topic_named(&image, topic, caller)?;
         }
         if let Some(node) = node.filter(|node| !image.registered(*node)) {
             let message = format!("no member of the cluster has the id {node}");
@@ -59,8 +60,12 @@ impl StatusService {
     }
 
     /// The traffic of the nodes that respond in time.
-    pub async fn traffic(self: Arc<Self>, filter: TrafficFilter) -> Result<RackTraffic, ServiceError> {
-        let image = self.image_with(filter.topic.as_deref(), filter.node).await?;
+    pub async fn traffic(
+        self: Arc<Self>,
+        filter: TrafficFilter,
+        caller: &Caller,
+    ) -> Result<RackTraffic, ServiceError> {
+        let image = self.image_with(filter.topic.as_deref(), filter.node, caller).await?;
         let nodes = image
             .brokers()
             .values()
@@ -69,7 +74,7 @@ impl StatusService {
         let request = TrafficRequest { topic: filter.topic.clone() };
         let (flows, missing_nodes) =
             self.context.caller.call_nodes(nodes, request, CALL_TIMEOUT).await.split();
-        let view = AclView::current();
+        let view = caller.view.clone();
         let combine = move || {
             let mut flows = flows.into_values().flatten().collect();
             if let Some(view) = &view {

@@ -14,7 +14,7 @@ use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 
 use super::Verdict;
 
@@ -104,7 +104,7 @@ pub async fn has_redelivered_letters(
     node: &Node,
     group: &str,
     request: &RedeliverLettersRequest,
-    by: &Requester,
+    by: &Caller,
     end: i64,
 ) -> Verdict {
     let mut preview = request.clone();

@@ -150,7 +150,7 @@ mod tests {
     #[test]
     fn no_client_bypasses_the_table() {
         /// `Neighbours` serves the admin run, which compares each HTTP response with that of a healthy cluster.
-        const ALLOWED: [&str; 4] = ["MetricsSnapshot", "Neighbours", "Observe", "Requester"];
+        const ALLOWED: [&str; 4] = ["MetricsSnapshot", "Neighbours", "Observe", "Caller"];
         let mut paths = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("src")];
         while let Some(path) = paths.pop() {
             if !path.is_dir() {

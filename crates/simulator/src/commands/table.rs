@@ -7,7 +7,7 @@ use chronik_admin::ResponseFuture;
 use chronik_admin_types::v1::*;
 use chronik_admin_types::{OperationView, RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 
 use super::{Subject, catch_up, checks, run};
 
@@ -156,7 +156,7 @@ commands! { |node, response|
         succeeds: !request.dry_run,
         is_complete: checks::has_pause(node, &response).await,
     }
-    Steering::alter_group(group: String, request: AlterGroupRequest, by: Requester) -> AlteredGroup {
+    Steering::alter_group(group: String, request: AlterGroupRequest, by: Caller) -> AlteredGroup {
         subject: Subject::Group(group.clone()),
         succeeds: !request.dry_run,
         is_complete: Some(checks::has_settings(
@@ -182,7 +182,7 @@ commands! { |node, response|
         succeeds: !request.dry_run && response.unlisted + response.deferred == 0,
         is_complete: checks::has_redelivered_offsets(node, group, request).await,
     }
-    Steering::redeliver_letters(group: String, request: RedeliverLettersRequest, by: Requester) -> LettersRedelivered {
+    Steering::redeliver_letters(group: String, request: RedeliverLettersRequest, by: Caller) -> LettersRedelivered {
         subject: Subject::Group(group.clone()),
         succeeds: !request.dry_run
             && response.letters.left_out() == 0
@@ -196,7 +196,7 @@ commands! { |node, response|
         is_complete: Some(!response.released.iter().any(|id| node.image().holds_transactional_id(id))),
     }
 
-    BackupAdmin::restore(request: RestoreRequest, by: Requester) -> RestoreResult {
+    BackupAdmin::restore(request: RestoreRequest, by: Caller) -> RestoreResult {
         subject: Subject::Cluster,
         succeeds: !request.dry_run && !response.needs_acceptance && response.is_complete(),
         is_complete: Some(if request.follow {

@@ -27,7 +27,6 @@ use super::query::Query;
 use super::stream::{Endless, MAX_STREAMS, Sink, message, open, place};
 use crate::AdminBackend;
 use crate::api_error::ApiError;
-use crate::bound::AclView;
 use crate::route::{Backend, Route, STALE};
 use chronik_status::delta::delta;
 use chronik_status::{Board, views};
@@ -101,7 +100,7 @@ async fn watch(
     let place = place(&dashboards.places)?;
     let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
     let seen = dashboards.subscribe(&backend.0);
-    let bound = AclView::current().map(|view| Arc::new(Mutex::new(BoundDashboard::new(view))));
+    let bound = crate::ambient::view().map(|view| Arc::new(Mutex::new(BoundDashboard::new(view))));
     tokio::spawn(show(seen, past(backend.0.clone()), Dashboard { backend: backend.0, bound, sink }));
     Ok(response)
 }

@@ -101,7 +101,7 @@ struct Reader {
 impl Reader {
     fn current() -> Self {
         let is_admin = caller::current().is_none_or(|caller| caller.principal.role == Role::Admin);
-        Self { is_admin, view: AclView::current() }
+        Self { is_admin, view: crate::ambient::view() }
     }
 
     /// Applies a condition to the visible part of each entry.

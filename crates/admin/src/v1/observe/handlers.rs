@@ -28,7 +28,7 @@ use chronik_util::nearest;
 use super::bound_dashboard;
 use super::query::{Query, bad, check_consistency, cursor_of};
 use crate::api_error::ApiError;
-use crate::bound::{self, AclView, HIDDEN_NAME};
+use crate::bound::{self, HIDDEN_NAME};
 use crate::route::{Backend, CURSOR, LIMIT, Route, STALE};
 use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
 use chronik_status::{ClusterSnapshot, disk_forecast, views};
@@ -163,7 +163,7 @@ async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiErr
     let (nodes, partitions) = (views::nodes(&snapshot), views::partitions(&snapshot));
     let report = views::health(&snapshot, &nodes, &partitions, running(&operations));
     let mut report = backend.remember(report, &snapshot);
-    if let Some(view) = AclView::current() {
+    if let Some(view) = crate::ambient::view() {
         report = bound_dashboard::health(&view, &report, &snapshot, &partitions);
     }
     let scrubbed = Some(Scrubbed::of(partitions.iter().filter(|it| bound::sees_topic(&it.topic))));
@@ -246,7 +246,7 @@ async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
 async fn group_configs(backend: Backend, uri: Uri) -> Result<Json<GroupConfigs>, ApiError> {
     let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
     let mut groups = snapshot.image.all_group_overrides();
-    if let Some(view) = AclView::current() {
+    if let Some(view) = crate::ambient::view() {
         bound::groups::settings(&view, &mut groups);
     }
     Ok(Json(GroupConfigs { groups }))

@@ -21,7 +21,6 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::api_error::ApiError;
-use crate::bound::AclView;
 use crate::caller::{self, Principal};
 use crate::{AdminBackend, auth};
 
@@ -113,7 +112,7 @@ impl Right {
 
 /// Takes a place for a stream. Problem: `too_many_streams` (503).
 pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, ApiError> {
-    let reserved = AclView::current().map_or(0, |_| RESERVED_STREAMS);
+    let reserved = crate::ambient::view().map_or(0, |_| RESERVED_STREAMS);
     let place = places.clone().try_acquire_owned().ok();
     place.filter(|_| places.available_permits() >= reserved).ok_or_else(|| {
         Problem::new(

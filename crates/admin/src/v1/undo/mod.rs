@@ -26,7 +26,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audit, first_values};
 use crate::auth::allow;
 use crate::body::{RequestBody, read};
-use crate::bound::{AclView, history};
+use crate::bound::history;
 use crate::caller::Principal;
 use crate::forward::{self, Call, is_forwarded};
 use crate::route::{Backend, Route};
@@ -120,7 +120,7 @@ fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
 /// Finds an entry that the caller may see: a change that its events and timelines show, or one of its own.
 async fn find(backend: &dyn AdminBackend, id: &str, principal: &Principal) -> Result<Change, ApiError> {
     let (id, key_id, is_admin) = (id.to_owned(), principal.key_id.clone(), principal.role == Role::Admin);
-    let view = AclView::current();
+    let view = crate::ambient::view();
     let fits = move |entry: &Entry| {
         let Entry::Change(change) = entry else { return false };
         change.id == id

@@ -8,6 +8,7 @@ use chronik_admin_types::v1::{AclDecision, AclEntry, AclFilter, AclReason, Acls 
 
 use crate::Node;
 use crate::api::problem::problem;
+use chronik_admin::ambient::consequences;
 use chronik_admin::{AclStore, ResponseFuture};
 use chronik_cluster::ProposalError;
 use chronik_kafka::MAX_CHANGES;
@@ -69,7 +70,8 @@ impl AclStore for Node {
             (self.access.clone(), acls.into_iter().map(Binding::from).collect::<Vec<_>>());
         Box::pin(async move {
             bindings.iter().try_for_each(check_new).map_err(problem)?;
-            let created: Result<(), ProposalError> = access.add_acls(bindings).await.into_iter().collect();
+            let created: Result<(), ProposalError> =
+                access.add_acls(bindings, &consequences()).await.into_iter().collect();
             created.map_err(problem)
         })
     }
@@ -86,6 +88,6 @@ impl AclStore for Node {
 
     fn delete_acls(&self, acls: Vec<AclEntry>) -> ResponseFuture<()> {
         let (access, bindings) = (self.access.clone(), acls.into_iter().map(Binding::from).collect());
-        Box::pin(async move { access.delete_known(bindings).await.map_err(problem) })
+        Box::pin(async move { access.delete_known(bindings, &consequences()).await.map_err(problem) })
     }
 }

@@ -8,6 +8,7 @@ use chronik_quota::{Entity, Limits, QuotaChange};
 
 use crate::Node;
 use crate::api::problem::problem;
+use chronik_admin::ambient::consequences;
 use chronik_admin::{QuotaStore, ResponseFuture};
 use chronik_node::base::errors::{ServiceError, invalid};
 
@@ -25,7 +26,7 @@ impl QuotaStore for Node {
         let access = self.access.clone();
         Box::pin(async move {
             let (entity, changes) = quota_changes(entity, &limits).map_err(problem)?;
-            access.change_quotas(changes, false).await.map_err(problem)?;
+            access.change_quotas(changes, false, &consequences()).await.map_err(problem)?;
             let image = access.context.metadata.image();
             let left = image.quotas().iter().find(|(known, _)| **known == entity);
             Ok(left.map_or_else(|| view(&entity, &Limits::new()), |(entity, limits)| view(entity, limits)))

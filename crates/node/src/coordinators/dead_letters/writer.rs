@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use tracing::{info, warn};
 
 use super::letter::{Origin, batch_len, letter_bytes};
+use crate::base::caller::Caller;
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::group_config::dead_letter_rights::{Rules, owner};
@@ -160,7 +161,7 @@ impl Writer {
             filter: None,
             topic_id: Some(source.topic().to_string()),
         };
-        let page = self.records.read(origin.topic, request).await?;
+        let page = self.records.read(origin.topic, request, &Caller::node()).await?;
         pending.retain(|(offset, _)| *offset < page.next_offset);
         if pending.is_empty() {
             let detail = format!("offset {first} of {}-{} cannot be read", origin.topic, origin.partition);
@@ -207,7 +208,7 @@ impl Writer {
         let image = self.context.metadata.image();
         // A client may have created the topic first, without opting in.
         dead_letter_topic::check(&self.context, &image, name)?;
-        topic_named(&image, name).cloned()
+        topic_named(&image, name, &Caller::node()).cloned()
     }
 }
 

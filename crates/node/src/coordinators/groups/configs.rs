@@ -13,6 +13,7 @@ use chronik_metadata::group_overrides;
 use kafka_protocol::error::ResponseError;
 
 use super::ConsumerGroups;
+use crate::base::caller::Caller;
 use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid};
 use crate::data::group_config::{self, dead_letter_rights, dead_letter_topic};
 
@@ -73,7 +74,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         AlterGroupRequest { config, dry_run, .. }: AlterGroupRequest,
-        has_record_rights: bool,
+        caller: &Caller,
     ) -> Result<AlteredGroup, ServiceError> {
         let rejected = |failure: Failure| {
             invalid(InvalidConfig, failure.message.unwrap_or_default(), "see chronikctl group alter --help")
@@ -83,16 +84,16 @@ impl ConsumerGroups {
         let before = image.group_configs().get(&group);
         let mut changes =
             group_config::validated(&self.context.config, &image, &group, config).map_err(rejected)?;
-        let bound = AclView::current().map(|view| (view, changes.clone()));
+        let bound = caller.view.as_ref().map(|view| (view, changes.clone()));
         if dead_letter_rights::disown(before, &mut changes)
             && self.context.live_config.get().acl.enabled
-            && !has_record_rights
+            && !caller.has_record_rights()
         {
             let cause = "with ACLs, a key needs records:read and records:write to configure dead letters";
             return Err(conflict(DeadLetterRights, cause, "use such a key, or kafka-configs"));
         }
         if let Some((view, requested)) = bound {
-            changes = self.authorized(&view, &group, requested).await?;
+            changes = self.authorized(view, &group, requested).await?;
         }
         let (after, mut sources) = (group_config::changed(before, &changes), BTreeSet::new());
         let mut unchecked = None;
@@ -110,10 +111,9 @@ impl ConsumerGroups {
             return Err(conflict(DeadLetterLoop, cause, LOOP_REMEDY));
         }
         let after = self.topics.store_group_config(group.clone(), changes, dry_run).await?;
-        let sees_topic = |topic: &str| crate::base::acl_view::is_allowed(|view| view.sees_topic(topic));
-        sources.retain(|topic| sees_topic(topic));
+        sources.retain(|topic| caller.sees_topic(topic));
         let mut warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
-        warnings.retain(|_| dead_letter_rights::target(&after).is_some_and(sees_topic));
+        warnings.retain(|_| dead_letter_rights::target(&after).is_some_and(|topic| caller.sees_topic(topic)));
         warnings.extend(unchecked);
         let (old, new) = (before.map(group_overrides).unwrap_or_default(), group_overrides(&after));
         let names: BTreeSet<_> = old.keys().chain(new.keys()).collect();

@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::base::acl_view::AclView;
 use chronik_admin_types::ErrorCode::{
     ChangedSince, FeatureLevelTooLow, InvalidRequest, NothingCommitted, UnknownGroup,
 };
@@ -12,8 +11,8 @@ use chronik_admin_types::v1::{
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
-use chronik_history::ExactChange;
-use chronik_history::exact::{self, Committed, OffsetsRevision};
+use chronik_history::exact::{Committed, OffsetsRevision};
+use chronik_history::{Consequences, ExactChange};
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
 use chronik_util::units::count;
 
@@ -22,20 +21,27 @@ use super::offsets::{Bounds, unread};
 use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator, require_empty};
 use super::revisions::{Offset, OffsetsCall, OffsetsReply};
 use super::{ConsumerGroups, visible};
+use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, already_undone, conflict, invalid, leaderless, shortened, topic_named, topic_replaced,
 };
 
 impl ConsumerGroups {
-    pub async fn delete_group(&self, group: String, dry_run: bool) -> Result<GroupAnswer, ServiceError> {
-        let report = self.whole_group_report(&group).await?;
+    pub async fn delete_group(
+        &self,
+        group: String,
+        dry_run: bool,
+        caller: &Caller,
+        consequences: &Consequences,
+    ) -> Result<GroupAnswer, ServiceError> {
+        let report = self.whole_group_report(&group, caller).await?;
         require_empty(&report)?;
         let offsets = if report.is_share_group {
             format!("delivery state in {}", count(report.share_partitions.len() as u64, "partition"))
         } else {
             count(report.offsets.len() as u64, "committed offset")
         };
-        let caveat = match visible::hidden_partitions(&report) {
+        let caveat = match visible::hidden_partitions(&report, caller) {
             0 => String::new(),
             hidden => format!(
                 "; this includes {} of hidden topics, so the caller cannot undo it",
@@ -47,9 +53,9 @@ impl ConsumerGroups {
             return Ok(GroupAnswer { group, message });
         }
         if self.tracks_offsets() && !report.is_share_group {
-            self.revise(&group, OffsetsCall::Delete).await?;
+            self.revise(&group, OffsetsCall::Delete, caller, consequences).await?;
         } else {
-            self.change_group(&group, GroupQuery::Delete(group.clone())).await?;
+            self.change_group(&group, GroupQuery::Delete(group.clone()), caller).await?;
         }
         Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted{caveat}"), group })
     }
@@ -61,8 +67,9 @@ impl ConsumerGroups {
         group: &str,
         may_create: bool,
         topics: Option<&[String]>,
+        caller: &Caller,
     ) -> Result<Option<GroupReport>, ServiceError> {
-        match self.group_report(group).await {
+        match self.group_report(group, caller).await {
             Ok(mut report) => {
                 require_empty(&report)?;
                 self.add_start_offsets(&mut report, topics).await?;
@@ -83,30 +90,34 @@ impl ConsumerGroups {
         group: &str,
         offsets: Vec<Offset>,
         is_share_group: bool,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<(), ServiceError> {
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
         // The coordinator may have just been elected.
         self.find_group(group, UNTIL_READY).await?;
         if self.tracks_offsets() && !is_share_group {
-            return self.revise(group, OffsetsCall::Set(offsets)).await;
+            return self.revise(group, OffsetsCall::Set(offsets), caller, consequences).await;
         }
         let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
         let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
-        self.change_group(group, query(group.to_owned(), offsets.collect())).await.map(drop)
+        self.change_group(group, query(group.to_owned(), offsets.collect()), caller).await.map(drop)
     }
 
     pub async fn copy_offsets(
         &self,
         group: String,
         CopyOffsetsRequest { source, topics, dry_run, .. }: CopyOffsetsRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<OffsetsReport, ServiceError> {
         if source == group || group.is_empty() {
             let detail = "the target group must have a name, and must differ from the source";
             return Err(invalid(InvalidRequest, detail, "name another group to copy the offsets to"));
         }
         let image = self.context.metadata.image();
-        let (offsets, finished) = self.offsets_to_copy(&image, &source, topics.clone()).await?;
-        let existing = self.offsets_to_replace(&group, true, topics.as_deref()).await?;
+        let (offsets, finished) = self.offsets_to_copy(&image, &source, topics.clone(), caller).await?;
+        let existing = self.offsets_to_replace(&group, true, topics.as_deref(), caller).await?;
         let committed: BTreeMap<(&str, i32), i64> = existing
             .iter()
             .flat_map(|report| &report.offsets)
@@ -128,7 +139,7 @@ impl ConsumerGroups {
         }
         if !dry_run {
             let is_share_group = existing.as_ref().map_or(finished.is_some(), |report| report.is_share_group);
-            self.store_offsets(&group, offsets, is_share_group).await?;
+            self.store_offsets(&group, offsets, is_share_group, caller, consequences).await?;
         }
         let repeated = Some(finished.unwrap_or(0));
         Ok(OffsetsReport {
@@ -146,6 +157,7 @@ impl ConsumerGroups {
         image: &MetadataImage,
         source: &str,
         topics: Option<Vec<String>>,
+        caller: &Caller,
     ) -> Result<(Vec<Offset>, Option<u64>), ServiceError> {
         if !self.tracks_offsets() {
             let detail = format!(
@@ -158,18 +170,18 @@ impl ConsumerGroups {
                 "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
             ));
         }
-        let (mut report, mut finished) = (self.group_report(source).await?, None);
+        let (mut report, mut finished) = (self.group_report(source, caller).await?, None);
         let mut offsets = if report.is_share_group {
             finished = Some(self.add_start_offsets(&mut report, topics.as_deref()).await?);
             report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
-        } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch).await? {
+        } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch, caller).await? {
             offsets
         } else {
             return Err(no_coordinator());
         };
-        offsets.retain(|(topic, ..)| crate::base::acl_view::is_allowed(|view| view.sees_topic(topic)));
+        offsets.retain(|(topic, ..)| caller.sees_topic(topic));
         let nothing = |place: &str| {
-            let is_partial = place.is_empty() && AclView::current().is_some();
+            let is_partial = place.is_empty() && caller.view.is_some();
             let place = if is_partial { " in the topics that the caller may describe" } else { place };
             let detail = format!("group '{}' has no committed offsets{place}", shortened(source));
             conflict(NothingCommitted, detail, "see chronikctl group describe")
@@ -179,7 +191,7 @@ impl ConsumerGroups {
             offsets.retain(|(topic, ..)| wanted.contains(topic));
             let found: BTreeSet<&String> = offsets.iter().map(|(topic, ..)| topic).collect();
             if let Some(missing) = wanted.iter().find(|topic| !found.contains(topic)) {
-                return Err(nothing(&format!(" in topic {}", topic_named(image, missing)?.name)));
+                return Err(nothing(&format!(" in topic {}", topic_named(image, missing, caller)?.name)));
             }
         }
         if offsets.is_empty() { Err(nothing("")) } else { Ok((offsets, finished)) }
@@ -190,6 +202,8 @@ impl ConsumerGroups {
         &self,
         revision: &OffsetsRevision,
         dry_run: bool,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<UndoResult, ServiceError> {
         let (image, group) = (self.context.metadata.image(), &revision.group);
         if let Some(gone) =
@@ -210,7 +224,7 @@ impl ConsumerGroups {
         }
         self.find_group(group, UNTIL_READY).await?;
         let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
-        let reverted = match self.call(group, call).await? {
+        let reverted = match self.call(group, call, caller).await? {
             OffsetsReply::Revised(reverted) if reverted.topics.is_empty() => {
                 return Err(already_undone(&format!("group {}", shortened(group))));
             }
@@ -233,7 +247,7 @@ impl ConsumerGroups {
         });
         let (changes, warnings) = (changes.collect(), self.warnings(&image, &reverted).await);
         if !dry_run {
-            exact::report(ExactChange::Offsets(reverted));
+            consequences.add_exact(ExactChange::Offsets(reverted));
         }
         Ok(UndoResult { changes, warnings, destructive: true, ..UndoResult::default() })
     }
@@ -289,15 +303,26 @@ impl ConsumerGroups {
     }
 
     /// Changes offsets, and reports the replaced ones to the audit log.
-    async fn revise(&self, group: &str, call: OffsetsCall) -> Result<(), ServiceError> {
-        if let OffsetsReply::Revised(revision) = self.call(group, call).await? {
-            exact::report(ExactChange::Offsets(revision));
+    async fn revise(
+        &self,
+        group: &str,
+        call: OffsetsCall,
+        caller: &Caller,
+        consequences: &Consequences,
+    ) -> Result<(), ServiceError> {
+        if let OffsetsReply::Revised(revision) = self.call(group, call, caller).await? {
+            consequences.add_exact(ExactChange::Offsets(revision));
         }
         Ok(())
     }
 
-    pub(super) async fn call(&self, group: &str, call: OffsetsCall) -> Result<OffsetsReply, ServiceError> {
-        match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call)).await? {
+    pub(super) async fn call(
+        &self,
+        group: &str,
+        call: OffsetsCall,
+        caller: &Caller,
+    ) -> Result<OffsetsReply, ServiceError> {
+        match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call), caller).await? {
             GroupReply::Offsets(reply) => Ok(reply),
             _ => Err(no_coordinator()),
         }

@@ -2,13 +2,14 @@
 
 use chronik_admin_types::ErrorCode::{FeatureLevelTooLow, GroupSubscribed, NothingCommitted};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
-use chronik_history::{ExactChange, exact};
+use chronik_history::{Consequences, ExactChange};
 use chronik_metadata::OFFSET_DELETION_LEVEL;
 
 use super::ConsumerGroups;
 use super::offsets::unread;
 use super::queries::no_coordinator;
 use super::revisions::{OffsetsCall, OffsetsReply};
+use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, shortened, topic_named};
 
 impl ConsumerGroups {
@@ -16,8 +17,10 @@ impl ConsumerGroups {
         &self,
         group: String,
         DeleteOffsetsRequest { topic, dry_run, .. }: DeleteOffsetsRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<DeletedOffsets, ServiceError> {
-        let report = self.group_report(&group).await?;
+        let report = self.group_report(&group, caller).await?;
         let (image, name) = (self.context.metadata.image(), shortened(&group));
         if image.level() < OFFSET_DELETION_LEVEL {
             let detail = format!(
@@ -37,21 +40,23 @@ impl ConsumerGroups {
         // The leaders are queried first, so that no delay separates the change from its audit entry.
         let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
         let bounds = self.bounds_of(&image, partitions.collect()).await;
-        let revision =
-            match self.call(&group, OffsetsCall::DeleteTopic { topic: topic.clone(), dry_run }).await? {
-                OffsetsReply::Revised(revision) if revision.topics.is_empty() => {
-                    let topic = &topic_named(&image, &topic)?.name;
-                    let detail = format!("group '{name}' has no committed offsets in topic {topic}");
-                    return Err(conflict(NothingCommitted, detail, "see chronikctl group describe"));
-                }
-                OffsetsReply::Revised(revision) => revision,
-                OffsetsReply::Subscribed => {
-                    let detail = format!("a member of group '{name}' is subscribed to topic {topic}");
-                    let remedy = "remove the topic from the consumers' subscription, or stop them";
-                    return Err(conflict(GroupSubscribed, detail, remedy));
-                }
-                OffsetsReply::Fetched(_) | OffsetsReply::ChangedSince { .. } => return Err(no_coordinator()),
-            };
+        let revision = match self
+            .call(&group, OffsetsCall::DeleteTopic { topic: topic.clone(), dry_run }, caller)
+            .await?
+        {
+            OffsetsReply::Revised(revision) if revision.topics.is_empty() => {
+                let topic = &topic_named(&image, &topic, caller)?.name;
+                let detail = format!("group '{name}' has no committed offsets in topic {topic}");
+                return Err(conflict(NothingCommitted, detail, "see chronikctl group describe"));
+            }
+            OffsetsReply::Revised(revision) => revision,
+            OffsetsReply::Subscribed => {
+                let detail = format!("a member of group '{name}' is subscribed to topic {topic}");
+                let remedy = "remove the topic from the consumers' subscription, or stop them";
+                return Err(conflict(GroupSubscribed, detail, remedy));
+            }
+            OffsetsReply::Fetched(_) | OffsetsReply::ChangedSince { .. } => return Err(no_coordinator()),
+        };
         let offsets = revision.offsets().filter_map(|(topic, partition, old, _)| {
             let committed = old?.0;
             let lag =
@@ -60,7 +65,7 @@ impl ConsumerGroups {
         });
         let offsets = offsets.collect();
         if !dry_run {
-            exact::report(ExactChange::Offsets(revision));
+            consequences.add_exact(ExactChange::Offsets(revision));
         }
         Ok(DeletedOffsets { group, topic, dry_run, offsets })
     }

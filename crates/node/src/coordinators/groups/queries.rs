@@ -19,6 +19,7 @@ use super::lags::Unread;
 use super::revisions::{OffsetsCall, OffsetsReply};
 use super::share_ops::{ShareReply, ShareTask};
 use super::steering::SteeringCall;
+use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, from_code, shortened, unavailable};
 
 /// For a coordinator that may have just been created.
@@ -155,6 +156,7 @@ impl ConsumerGroups {
         &self,
         group: &str,
         query: GroupQuery,
+        caller: &Caller,
     ) -> Result<GroupReply, ServiceError> {
         use ResponseError::{
             GroupIdNotFound, GroupSubscribedToTopic, NonEmptyGroup, UnknownMemberId, UnstableOffsetCommit,
@@ -165,7 +167,7 @@ impl ConsumerGroups {
         };
         Err(match error {
             NonEmptyGroup | UnknownMemberId | GroupSubscribedToTopic => not_empty(group),
-            GroupIdNotFound => self.unknown_group(group).await,
+            GroupIdNotFound => self.unknown_group(group, caller).await,
             UnstableOffsetCommit => {
                 let detail = format!("an open transaction has offsets of group '{}'", shortened(group));
                 let remedy = "see chronikctl transaction list, and try again when it has ended";

@@ -22,6 +22,7 @@ use super::offsets::{lags, stuck_on, unread};
 use super::queries::{GroupQuery, GroupReply, no_coordinator};
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
 use super::{ConsumerGroups, steering, visible};
+use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, shortened, unknown};
 use crate::data::group_config::share_settings;
 
@@ -101,11 +102,11 @@ impl ConsumerGroups {
         (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 
-    pub async fn describe_group(&self, group: &str) -> Result<GroupInfo, ServiceError> {
+    pub async fn describe_group(&self, group: &str, caller: &Caller) -> Result<GroupInfo, ServiceError> {
         let image = self.context.metadata.image();
-        let whole = self.whole_group_report(group).await?;
-        let hidden_partitions = visible::hidden_partitions(&whole);
-        let mut report = visible::for_caller(whole);
+        let whole = self.whole_group_report(group, caller).await?;
+        let hidden_partitions = visible::hidden_partitions(&whole, caller);
+        let mut report = visible::for_caller(whole, caller);
         let coordinator = self.coordinator_of(group).ok_or_else(no_coordinator)?;
         let shares = self.shares_of(&mut report, MAX_IN_FLIGHT).await;
         let states = self.partition_states(&image, [&report]).await;
@@ -116,8 +117,7 @@ impl ConsumerGroups {
         let mut assessments = self.assessments(coordinators, Some(group)).await.0.remove(&coordinator);
         if let Some(all) = &mut assessments {
             all.retain(|it| {
-                it.partition.is_empty()
-                    || crate::base::acl_view::is_allowed(|view| view.sees_partition(&it.partition))
+                it.partition.is_empty() || caller.is_allowed(|view| view.sees_partition(&it.partition))
             });
         }
         let summary = summary(&report, coordinator, &partitions, shares.as_ref(), assessments.as_deref());
@@ -173,22 +173,30 @@ impl ConsumerGroups {
     }
 
     /// The coordinator's report of a group that must exist.
-    pub(super) async fn group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
-        self.whole_group_report(group).await.map(visible::for_caller)
+    pub(super) async fn group_report(
+        &self,
+        group: &str,
+        caller: &Caller,
+    ) -> Result<GroupReport, ServiceError> {
+        self.whole_group_report(group, caller).await.map(|report| visible::for_caller(report, caller))
     }
 
     /// Like [`Self::group_report`], with the topics that are hidden from the caller.
-    pub(super) async fn whole_group_report(&self, group: &str) -> Result<GroupReport, ServiceError> {
+    pub(super) async fn whole_group_report(
+        &self,
+        group: &str,
+        caller: &Caller,
+    ) -> Result<GroupReport, ServiceError> {
         match self.find_group(group, Timeouts::DEFAULT).await? {
             Some(report) => Ok(report),
-            None => Err(self.unknown_group(group).await),
+            None => Err(self.unknown_group(group, caller).await),
         }
     }
 
-    pub(super) async fn unknown_group(&self, group: &str) -> ServiceError {
+    pub(super) async fn unknown_group(&self, group: &str, caller: &Caller) -> ServiceError {
         let known = self.list_groups().await;
         let mut names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
-        names.retain(|name| crate::base::acl_view::is_allowed(|view| view.sees_group(name)));
+        names.retain(|name| caller.sees_group(name));
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown(UnknownGroup, detail, nearest(group, &names), "chronikctl group list")
     }

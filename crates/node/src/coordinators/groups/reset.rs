@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, NothingCommitted};
 use chronik_admin_types::v1::{OffsetChange, OffsetsReport, ResetOffsetsRequest, ResetTo};
 use chronik_cluster::calls::Timeouts;
+use chronik_history::Consequences;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
@@ -12,6 +13,7 @@ use chronik_raft::GroupId;
 use super::ConsumerGroups;
 use super::bounds::raft_group;
 use super::offsets::{Destination, destination, unread};
+use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, topic_named, unavailable,
 };
@@ -22,11 +24,14 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: ResetOffsetsRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<OffsetsReport, ServiceError> {
-        let existing =
-            self.offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref()).await?;
+        let existing = self
+            .offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref(), caller)
+            .await?;
         let committed = existing.as_ref().map_or(&[][..], |report| &report.offsets);
-        let changes = self.plan_reset(&group, committed, &request).await?;
+        let changes = self.plan_reset(&group, committed, &request, caller).await?;
         if !request.dry_run && !changes.is_empty() {
             let offsets =
                 changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
@@ -34,6 +39,8 @@ impl ConsumerGroups {
                 &group,
                 offsets,
                 existing.as_ref().is_some_and(|report| report.is_share_group),
+                caller,
+                consequences,
             )
             .await?;
         }
@@ -51,10 +58,17 @@ impl ConsumerGroups {
         group: &str,
         committed: &[(String, i32, i64)],
         request: &ResetOffsetsRequest,
+        caller: &Caller,
     ) -> Result<Vec<OffsetChange>, ServiceError> {
         let (image, to) = (self.context.metadata.image(), request.to);
-        let selected =
-            selection(&image, committed, request.topics.as_deref(), request.partitions.as_deref(), to)?;
+        let selected = selection(
+            &image,
+            committed,
+            request.topics.as_deref(),
+            request.partitions.as_deref(),
+            to,
+            caller,
+        )?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
         let mut changes = Vec::with_capacity(selected.len());
@@ -62,7 +76,7 @@ impl ConsumerGroups {
         let found = chronik_util::concurrently(selected, |one| async move {
             let found = match to {
                 ResetTo::TimestampMs(time) if bounds.contains_key(&one.group) => {
-                    self.offset_at(image, &one, time).await
+                    self.offset_at(image, &one, time, caller).await
                 }
                 _ => Ok(None),
             };
@@ -94,8 +108,9 @@ impl ConsumerGroups {
         image: &MetadataImage,
         one: &Selected,
         time: i64,
+        caller: &Caller,
     ) -> Result<Option<i64>, ServiceError> {
-        let info = self.topics.topic_info(topic_named(image, &one.topic)?);
+        let info = self.topics.topic_info(topic_named(image, &one.topic, caller)?);
         let query = OffsetQuery {
             partition: one.partition,
             spec: OffsetSpec::Timestamp(time),
@@ -128,6 +143,7 @@ pub(super) fn selection(
     topics: Option<&[String]>,
     partitions: Option<&[i32]>,
     to: ResetTo,
+    caller: &Caller,
 ) -> Result<Vec<Selected>, ServiceError> {
     let committed: BTreeMap<(&str, i32), i64> =
         offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
@@ -143,7 +159,7 @@ pub(super) fn selection(
         (Some(topics), None) => {
             let mut all = Vec::new();
             for topic in topics {
-                let count = topic_named(image, topic)?.partitions.len();
+                let count = topic_named(image, topic, caller)?.partitions.len();
                 let each = (0i32..).take(count).map(|partition| (topic.as_str(), partition));
                 // An offset that was never committed cannot be shifted. The partition was not named, so it is left out without an
                 // error.
@@ -156,7 +172,7 @@ pub(super) fn selection(
     };
     let each_once: BTreeSet<(&str, i32)> = requested.into_iter().collect();
     let select = |(topic, partition): (&str, i32)| {
-        let group = partition_named(image, topic, partition)?.group;
+        let group = partition_named(image, topic, partition, caller)?.group;
         let committed = committed.get(&(topic, partition)).copied();
         Ok(Selected { topic: topic.to_owned(), partition, group, committed })
     };

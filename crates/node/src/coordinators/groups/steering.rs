@@ -13,12 +13,14 @@ use chronik_admin_types::v1::{
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
 use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
+use chronik_history::Consequences;
 use serde::{Deserialize, Serialize};
 
 use super::ConsumerGroups;
 use super::offsets::stuck_on;
 use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
 use super::reset::selection;
+use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
 };
@@ -68,8 +70,8 @@ fn pause_of(report: &GroupReport) -> GroupPause {
 }
 
 impl ConsumerGroups {
-    pub async fn paused(&self, group: &str) -> Result<GroupPause, ServiceError> {
-        let report = self.group_report(group).await?;
+    pub async fn paused(&self, group: &str, caller: &Caller) -> Result<GroupPause, ServiceError> {
+        let report = self.group_report(group, caller).await?;
         if report.is_share_group { self.share_pause(report).await } else { Ok(pause_of(&report)) }
     }
 
@@ -78,10 +80,11 @@ impl ConsumerGroups {
         group: &str,
         request: PauseGroupRequest,
         pauses: bool,
+        caller: &Caller,
     ) -> Result<GroupPause, ServiceError> {
-        let mut report = self.group_report(group).await?;
+        let mut report = self.group_report(group, caller).await?;
         if report.is_share_group {
-            return self.pause_shares(report, request, pauses).await;
+            return self.pause_shares(report, request, pauses, caller).await;
         }
         if !report.is_consumer_group {
             return Err(unsteerable(&report));
@@ -89,8 +92,14 @@ impl ConsumerGroups {
         let partitions = match (request.topics.as_deref(), request.partitions.as_deref()) {
             (None, None) => None,
             (topics, partitions) => {
-                let selected =
-                    selection(&self.context.metadata.image(), &[], topics, partitions, ResetTo::Latest)?;
+                let selected = selection(
+                    &self.context.metadata.image(),
+                    &[],
+                    topics,
+                    partitions,
+                    ResetTo::Latest,
+                    caller,
+                )?;
                 Some(selected.into_iter().map(|one| (one.topic, one.partition)).collect::<Vec<_>>())
             }
         };
@@ -113,21 +122,26 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: ResetOffsetsRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<OffsetsReport, ServiceError> {
-        let report = match self.group_report(&group).await {
-            Err(error) if error.code == UnknownGroup => return self.reset_offsets(group, request).await,
+        let report = match self.group_report(&group, caller).await {
+            Err(error) if error.code == UnknownGroup => {
+                return self.reset_offsets(group, request, caller, consequences).await;
+            }
             Ok(report) if report.is_share_group && report.members.is_empty() => {
-                return self.reset_offsets(group, request).await;
+                return self.reset_offsets(group, request, caller, consequences).await;
             }
             Ok(report) if report.is_share_group => {
-                return self.reset_running_shares(report, request).await;
+                return self.reset_running_shares(report, request, caller).await;
             }
             found => found?,
         };
         check_offsets_can_change(&report)?;
-        let changes = self.plan_reset(&group, &report.offsets, &request).await?;
+        let changes = self.plan_reset(&group, &report.offsets, &request, caller).await?;
         if !request.dry_run {
-            self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_))).await?;
+            self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_)), caller, consequences)
+                .await?;
         }
         Ok(OffsetsReport { group, changes, creates_group: false, ..OffsetsReport::default() })
     }
@@ -137,12 +151,14 @@ impl ConsumerGroups {
         records: &RecordAccess,
         group: String,
         request: SkipRecordsRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<OffsetsReport, ServiceError> {
-        let mut report = self.group_report(&group).await?;
+        let mut report = self.group_report(&group, caller).await?;
         check_offsets_can_change(&report)?;
         let (topic, partition) = match (request.topic, request.partition) {
             (Some(topic), Some(partition)) => (topic, partition),
-            (None, None) => self.stuck_partition(&report).await?,
+            (None, None) => self.stuck_partition(&report, caller).await?,
             _ => {
                 return Err(invalid(
                     InvalidRequest,
@@ -153,7 +169,7 @@ impl ConsumerGroups {
         };
         let mut first = request.from;
         if report.is_share_group {
-            let window_start = self.prepare_skip(&mut report, &topic, partition).await?;
+            let window_start = self.prepare_skip(&mut report, &topic, partition, caller).await?;
             first = first.or(window_start.filter(|_| request.through.is_none()));
         } else if first.is_some() {
             let detail = format!(
@@ -169,7 +185,7 @@ impl ConsumerGroups {
         let committed = committed.map_or(-1, |(_, _, offset)| *offset);
         let from = first.map_or(committed, |first| first.max(committed));
         if request.through.is_none() {
-            self.check_position_is_known(&group, &topic, partition, from).await?;
+            self.check_position_is_known(&group, &topic, partition, from, caller).await?;
         }
         let from = from.max(0);
         let nothing = |why: String| {
@@ -181,9 +197,9 @@ impl ConsumerGroups {
             }
             Some(through) => through,
             None => {
-                let mut next = first_record(records, &topic, partition, from).await?;
+                let mut next = first_record(records, &topic, partition, from, caller).await?;
                 if report.is_share_group && next != Some(from) {
-                    next = self.resolve_gap(&group, (topic.clone(), partition), from, next).await?;
+                    next = self.resolve_gap(&group, (topic.clone(), partition), from, next, caller).await?;
                 }
                 next.ok_or_else(|| nothing("has no unread record".into()))?
             }
@@ -191,14 +207,15 @@ impl ConsumerGroups {
         let (topics, partitions, to) =
             (Some(vec![topic.clone()]), Some(vec![partition]), ResetTo::Offset(through.saturating_add(1)));
         let reset = ResetOffsetsRequest { topics, partitions, to, dry_run: request.dry_run, reason: None };
-        let mut changes = self.plan_reset(&group, &report.offsets, &reset).await?;
+        let mut changes = self.plan_reset(&group, &report.offsets, &reset, caller).await?;
         if changes.iter().any(|change| change.out_of_range.is_some()) {
             return Err(nothing(format!("has no offset {through}")));
         }
         let mut previewed = request.ranges;
         let ranges = if let (true, [change]) = (report.is_share_group, &mut *changes) {
             if request.dry_run && previewed.is_none() {
-                previewed = Some(self.unfinished_ranges(&group, &topic, partition, [from, through]).await?);
+                previewed =
+                    Some(self.unfinished_ranges(&group, &topic, partition, [from, through], caller).await?);
             }
             change.from = Some(from);
             self.skip_shares(&group, change, previewed.as_deref(), request.dry_run).await?;
@@ -207,7 +224,7 @@ impl ConsumerGroups {
             return Err(rejection(&group, SteeringError::OffsetMoved(topic, partition)));
         } else {
             if !request.dry_run {
-                self.apply(&report, &changes, true).await?;
+                self.apply(&report, &changes, true, caller, consequences).await?;
             }
             Some(vec![[from, through]])
         };
@@ -222,8 +239,9 @@ impl ConsumerGroups {
         topic: &str,
         partition: i32,
         committed: i64,
+        caller: &Caller,
     ) -> Result<(), ServiceError> {
-        let raft_group = partition_named(&self.context.metadata.image(), topic, partition)?.group;
+        let raft_group = partition_named(&self.context.metadata.image(), topic, partition, caller)?.group;
         let bounds = self.confirmed_bounds(&[raft_group], Timeouts::DEFAULT).await.complete();
         let bounds = bounds.map_err(|_| leaderless(&format!("{topic}-{partition}")))?[&raft_group];
         if committed >= bounds.log_start {
@@ -237,9 +255,13 @@ impl ConsumerGroups {
         Err(conflict(NothingCommitted, detail, "name the record's offset with --through"))
     }
 
-    async fn stuck_partition(&self, report: &GroupReport) -> Result<(String, i32), ServiceError> {
+    async fn stuck_partition(
+        &self,
+        report: &GroupReport,
+        caller: &Caller,
+    ) -> Result<(String, i32), ServiceError> {
         let group = &report.group;
-        let detail = self.describe_group(group).await?;
+        let detail = self.describe_group(group, caller).await?;
         // The operator may know that a consumer which keeps fetching hangs.
         let waiting = detail
             .partitions
@@ -263,6 +285,8 @@ impl ConsumerGroups {
         report: &GroupReport,
         changes: &[OffsetChange],
         relative: bool,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<(), ServiceError> {
         if changes.is_empty() {
             return Ok(());
@@ -271,7 +295,7 @@ impl ConsumerGroups {
             let offsets = changes
                 .iter()
                 .map(|change| (change.topic.clone(), change.partition, change.to, String::new()));
-            return self.store_offsets(&report.group, offsets.collect(), false).await;
+            return self.store_offsets(&report.group, offsets.collect(), false, caller, consequences).await;
         }
         let live = |change: &OffsetChange| LiveOffset {
             topic: change.topic.clone(),
@@ -306,6 +330,7 @@ async fn first_record(
     topic: &str,
     partition: i32,
     mut offset: i64,
+    caller: &Caller,
 ) -> Result<Option<i64>, ServiceError> {
     loop {
         let isolation = IsolationLevel::ReadUncommitted;
@@ -316,7 +341,7 @@ async fn first_record(
             isolation,
             ..ReadRecordsRequest::default()
         };
-        let page = records.read(topic, request).await?;
+        let page = records.read(topic, request, caller).await?;
         if !page.records.is_empty() || page.next_offset <= offset {
             return Ok(page.records.first().map(|record| record.offset));
         }

@@ -1,20 +1,20 @@
 //! Restricts the state of a group to the topics that the caller of an admin request may describe. Descriptions,
 //! changes and their errors are derived from that state, so they leave the other topics out.
 
-use crate::base::acl_view::AclView;
+use crate::base::caller::Caller;
 use chronik_coordinator::GroupReport;
 
 /// The number of partitions whose offsets or delivery state [`for_caller`] removes.
-pub(super) fn hidden_partitions(report: &GroupReport) -> u64 {
-    let Some(view) = AclView::current() else { return 0 };
+pub(super) fn hidden_partitions(report: &GroupReport, caller: &Caller) -> u64 {
+    let Some(view) = &caller.view else { return 0 };
     let committed = report.offsets.iter().map(|(topic, ..)| topic);
     let topics = committed.chain(report.share_partitions.iter().map(|(topic, _)| topic));
     topics.filter(|topic| !view.sees_topic(topic)).count() as u64
 }
 
 /// Returns the report unchanged unless the caller is bound to a Kafka principal.
-pub(super) fn for_caller(mut report: GroupReport) -> GroupReport {
-    let Some(view) = AclView::current() else { return report };
+pub(super) fn for_caller(mut report: GroupReport, caller: &Caller) -> GroupReport {
+    let Some(view) = &caller.view else { return report };
     let mut is_visible = report.offsets.iter().map(|(topic, ..)| view.sees_topic(topic));
     report.since_ms.retain(|_| is_visible.next() == Some(true));
     report.offsets.retain(|(topic, ..)| view.sees_topic(topic));

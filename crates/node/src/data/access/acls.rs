@@ -18,6 +18,7 @@ use super::Access;
 use crate::base::audit::Audit;
 use crate::base::errors::failure;
 use chronik_cluster::ProposalError;
+use chronik_history::Consequences;
 use chronik_kafka::MAX_CHANGES;
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_metadata::{
@@ -125,7 +126,11 @@ impl Access {
     }
 
     /// Creates the valid entries, and returns once this node applies them. Each binding has a result of its own.
-    pub async fn add_acls(self: &Arc<Self>, bindings: Vec<Binding>) -> Vec<Result<(), ProposalError>> {
+    pub async fn add_acls(
+        self: &Arc<Self>,
+        bindings: Vec<Binding>,
+        consequences: &Consequences,
+    ) -> Vec<Result<(), ProposalError>> {
         let mut checked: Vec<Result<(), ProposalError>> =
             bindings.iter().map(|binding| check_acl(binding).map_err(ProposalError::from)).collect();
         let sound: Vec<Binding> = bindings
@@ -133,7 +138,7 @@ impl Access {
             .zip(&checked)
             .filter_map(|(b, checked)| checked.is_ok().then_some(b))
             .collect();
-        if let Err(failure) = self.create_sound(sound).await {
+        if let Err(failure) = self.create_sound(sound, consequences).await {
             for result in checked.iter_mut().filter(|result| result.is_ok()) {
                 *result = Err(failure.clone());
             }
@@ -141,7 +146,11 @@ impl Access {
         checked
     }
 
-    async fn create_sound(self: &Arc<Self>, bindings: Vec<Binding>) -> Result<(), ProposalError> {
+    async fn create_sound(
+        self: &Arc<Self>,
+        bindings: Vec<Binding>,
+        consequences: &Consequences,
+    ) -> Result<(), ProposalError> {
         if bindings.is_empty() {
             return Ok(());
         }
@@ -149,7 +158,7 @@ impl Access {
             return Err(too_many().into());
         }
         let known = |image: &MetadataImage| bindings.iter().all(|binding| image.acls().contains(binding));
-        self.change_acls(Command::CreateAcls { bindings: bindings.clone() }, known).await
+        self.change_acls(Command::CreateAcls { bindings: bindings.clone() }, known, consequences).await
     }
 
     /// Deletes the entries that each filter selects, for a Kafka client, and returns them by filter.
@@ -166,19 +175,24 @@ impl Access {
         };
         let bindings: Vec<Binding> = bindings.into_iter().cloned().collect();
         let notes = bindings.iter().cloned().map(note).collect();
-        let (notes, deleted) = Audit::track(notes, self.delete_known(bindings)).await;
+        let delete = |consequences| async move { self.delete_known(bindings, &consequences).await };
+        let (notes, deleted) = Audit::track(notes, delete).await;
         let deleted = deleted.map_err(failure);
         self.audit.end_all(notes, &deleted);
         deleted.map(|()| selected)
     }
 
     /// Deletes these entries, and returns once this node does not apply them any more.
-    pub async fn delete_known(self: &Arc<Self>, bindings: Vec<Binding>) -> Result<(), ProposalError> {
+    pub async fn delete_known(
+        self: &Arc<Self>,
+        bindings: Vec<Binding>,
+        consequences: &Consequences,
+    ) -> Result<(), ProposalError> {
         if bindings.is_empty() {
             return Ok(());
         }
         let gone = |image: &MetadataImage| !bindings.iter().any(|binding| image.acls().contains(binding));
-        self.change_acls(Command::DeleteAcls { bindings: bindings.clone() }, gone).await
+        self.change_acls(Command::DeleteAcls { bindings: bindings.clone() }, gone, consequences).await
     }
 
     /// Returns the entries that each filter selects. Catches up with the metadata first: entries that this node does not know yet
@@ -196,8 +210,9 @@ impl Access {
         self: &Arc<Self>,
         command: Command,
         is_known: impl Fn(&MetadataImage) -> bool,
+        consequences: &Consequences,
     ) -> Result<(), ProposalError> {
-        self.context.propose_tracked(command, TIMEOUT).await?;
+        self.context.propose_tracked(command, TIMEOUT, consequences).await?;
         self.context.metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
         let access = self.clone();
         let config = self.context.live_config.get();

@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use super::Access;
 use chronik_cluster::ProposalError;
+use chronik_history::Consequences;
 use chronik_metadata::{Command, MetadataImage};
 
 /// How long a change may wait for the metadata's leader, and then for this node to know it.
@@ -18,6 +19,7 @@ impl Access {
         &self,
         changes: Vec<QuotaChange>,
         validate_only: bool,
+        consequences: &Consequences,
     ) -> Result<(), ProposalError> {
         let metadata = &self.context.metadata;
         let command = Command::AlterQuotas { changes: changes.clone() };
@@ -29,7 +31,7 @@ impl Access {
         if changes.is_empty() {
             return Ok(());
         }
-        self.context.propose_tracked(command, TIMEOUT).await?;
+        self.context.propose_tracked(command, TIMEOUT, consequences).await?;
         let is_known = |image: &MetadataImage| changes.iter().all(|change| image.quotas().has(change));
         metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
         Ok(())

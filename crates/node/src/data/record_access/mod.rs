@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use tokio::sync::Semaphore;
 
+use crate::base::caller::Caller;
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::records::Records;
@@ -87,8 +88,13 @@ impl RecordAccess {
 }
 
 /// Returns the topic, unless the caller began with another topic of the same name.
-fn same_topic<'a>(image: &'a MetadataImage, name: &str, id: Option<&str>) -> Result<&'a Topic, ServiceError> {
-    let topic = topic_named(image, name)?;
+fn same_topic<'a>(
+    image: &'a MetadataImage,
+    name: &str,
+    id: Option<&str>,
+    caller: &Caller,
+) -> Result<&'a Topic, ServiceError> {
+    let topic = topic_named(image, name, caller)?;
     if id.is_some_and(|id| id != topic_id(topic)) {
         let message = format!("topic '{name}' was deleted, and another one was created with its name");
         return Err(conflict(TopicReplaced, message, "start again to use the new topic"));

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use super::{RecordAccess, same_topic, topic_id};
+use crate::base::caller::Caller;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, partition_named};
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
@@ -47,13 +48,14 @@ impl RecordAccess {
         self: Arc<Self>,
         name: &str,
         request: RecordOffsetsRequest,
+        caller: &Caller,
     ) -> Result<RecordOffsets, ServiceError> {
         let image = self.context.metadata.image();
-        let topic = same_topic(&image, name, request.topic_id.as_deref())?;
+        let topic = same_topic(&image, name, request.topic_id.as_deref(), caller)?;
         let partition_count = topic.partitions.len() as i32;
         let mut groups = if request.partitions.is_empty() { groups_of(topic) } else { BTreeMap::new() };
         for partition in request.partitions {
-            groups.insert(partition, partition_named(&image, name, partition)?.group);
+            groups.insert(partition, partition_named(&image, name, partition, caller)?.group);
         }
         let call = |led: Vec<i32>| {
             let partitions = led.into_iter().map(|partition| (partition, groups[&partition])).collect();

@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::scanner::{AuthoredPage, Scanner};
 use super::{RecordAccess, partition_unavailable, same_topic};
+use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, invalid, partition_named};
 use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
 use chronik_log::search;
@@ -67,8 +68,13 @@ impl Call for ReadCall {
 }
 
 impl RecordAccess {
-    pub async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage, ServiceError> {
-        self.read_as(topic, request).await
+    pub async fn read(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+        caller: &Caller,
+    ) -> Result<RecordPage, ServiceError> {
+        self.read_as(topic, request, caller).await
     }
 
     /// Like [`Self::read`], for a dead-letter topic.
@@ -76,20 +82,22 @@ impl RecordAccess {
         &self,
         topic: &str,
         request: ReadRecordsRequest,
+        caller: &Caller,
     ) -> Result<AuthoredPage, ServiceError> {
-        self.read_as(topic, request).await
+        self.read_as(topic, request, caller).await
     }
 
     async fn read_as<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
         &self,
         topic: &str,
         request: ReadRecordsRequest,
+        caller: &Caller,
     ) -> Result<Page, ServiceError> {
         check(&request)?;
         let partition = request.partition;
         let image = self.context.metadata.image();
-        same_topic(&image, topic, request.topic_id.as_deref())?;
-        let group = partition_named(&image, topic, partition)?.group;
+        same_topic(&image, topic, request.topic_id.as_deref(), caller)?;
+        let group = partition_named(&image, topic, partition, caller)?.group;
         drop(image);
         let page = self.read_at_leader(ReadCall { group, request }).await;
         page.map_err(|reason| partition_unavailable(topic, partition, &reason))

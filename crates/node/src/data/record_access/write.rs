@@ -15,6 +15,7 @@ use chronik_util::{blocking, now_ms};
 use kafka_protocol::error::ResponseError;
 
 use super::{RecordAccess, partition_unavailable, same_topic, topic_id};
+use crate::base::caller::Caller;
 use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid, partition_named, unavailable};
 use chronik_kafka::backend::Failure;
 use chronik_log::{BatchBuilder, Codec, Compression, Limits, ProducerEpoch, Rules, prepare};
@@ -28,9 +29,10 @@ impl RecordAccess {
         &self,
         name: &str,
         request: ProducerRequest,
+        caller: &Caller,
     ) -> Result<ProducerInfo, ServiceError> {
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
-        let topic = self.writable_topic(&image, name, None)?;
+        let topic = self.writable_topic(&image, name, None, caller)?;
         if topic.partitions.iter().all(|partition| partition.restoring.is_some()) {
             topic.partitions.iter().try_for_each(|partition| check_writable(&image, name, partition))?;
         }
@@ -55,8 +57,9 @@ impl RecordAccess {
         &self,
         name: &str,
         request: WriteRecordsRequest,
+        caller: &Caller,
     ) -> Result<WrittenRecords, ServiceError> {
-        self.append(name, request, false).await
+        self.append(name, request, false, caller).await
     }
 
     /// Writes this broker's dead letters, which the leader marks as such.
@@ -65,7 +68,7 @@ impl RecordAccess {
         name: &str,
         request: WriteRecordsRequest,
     ) -> Result<WrittenRecords, ServiceError> {
-        self.append(name, request, true).await
+        self.append(name, request, true, &Caller::node()).await
     }
 
     async fn append(
@@ -73,11 +76,12 @@ impl RecordAccess {
         name: &str,
         request: WriteRecordsRequest,
         has_letters: bool,
+        caller: &Caller,
     ) -> Result<WrittenRecords, ServiceError> {
         let WriteRecordsRequest { partition, records, producer, topic_id, reason: _ } = request;
         let image = self.context.metadata.image();
-        let topic = self.writable_topic(&image, name, topic_id.as_deref())?;
-        let target = partition_named(&image, name, partition)?;
+        let topic = self.writable_topic(&image, name, topic_id.as_deref(), caller)?;
+        let target = partition_named(&image, name, partition, caller)?;
         check_writable(&image, name, target)?;
         let max_bytes = max_message_bytes(topic, &self.context.topic_defaults()) as usize;
         let (id, group, count, now_ms) = (topic.id, target.group, records.len() as i64, now_ms());
@@ -100,12 +104,13 @@ impl RecordAccess {
         image: &'a MetadataImage,
         name: &str,
         id: Option<&str>,
+        caller: &Caller,
     ) -> Result<&'a Topic, ServiceError> {
         if self.is_internal(name) {
             let message = format!("{name} is an internal topic: only the brokers write to it");
             return Err(conflict(InternalTopic, message, "choose another topic"));
         }
-        let topic = same_topic(image, name, id)?;
+        let topic = same_topic(image, name, id, caller)?;
         if self.context.is_fenced() {
             let message = format!("topic '{name}' is read-only because this cluster's standby was promoted");
             let hint = "write to that cluster, or see chronikctl backup unfence --help";

@@ -12,6 +12,7 @@ use super::static_configs::static_configs;
 use super::{METADATA_TIMEOUT, Topics, another_outcome};
 use crate::base::errors::failure;
 use crate::data::group_config::{self, dead_letter_rights};
+use chronik_history::Consequences;
 use chronik_kafka::backend::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure, Identity,
 };
@@ -47,6 +48,7 @@ impl Topics {
         change: AlterConfig,
         sources: &BTreeSet<String>,
         validate_only: bool,
+        consequences: &Consequences,
     ) -> Result<(), Failure> {
         let name = match change.resource {
             ConfigResource::Topic(name) => name,
@@ -56,7 +58,9 @@ impl Topics {
             ConfigResource::Group(id) => {
                 return self.alter_group(by, id, change.change, sources, validate_only).await;
             }
-            ConfigResource::Broker(id) => return self.alter_brokers(id, change.change, validate_only).await,
+            ConfigResource::Broker(id) => {
+                return self.alter_brokers(id, change.change, validate_only, consequences).await;
+            }
         };
         let topic = self.known(&name)?;
         let changes = change.change.settings(&self.topic_configs(&topic), ConfigSource::Topic)?;
@@ -65,7 +69,7 @@ impl Topics {
             return Ok(());
         }
         let command = Command::AlterTopicConfig { topic: topic.id, changes };
-        self.change(command, validate_only, METADATA_TIMEOUT).await.map(drop).map_err(failure)
+        self.change(command, validate_only, METADATA_TIMEOUT, consequences).await.map(drop).map_err(failure)
     }
 
     async fn alter_group(
@@ -137,6 +141,7 @@ impl Topics {
         broker: Option<BrokerId>,
         change: ConfigChange,
         validate_only: bool,
+        consequences: &Consequences,
     ) -> Result<(), Failure> {
         let own = broker.map_or(ConfigSource::DynamicDefaultBroker, |_| ConfigSource::DynamicBroker);
         let mut changes = change.settings(&self.changeable(broker), own)?;
@@ -148,7 +153,10 @@ impl Topics {
             return Ok(());
         }
         let command = Command::AlterBrokerConfig { broker, changes };
-        let outcome = self.carry_out(command, validate_only, METADATA_TIMEOUT).await.map_err(failure)?;
+        let outcome = self
+            .carry_out_tracked(command, validate_only, METADATA_TIMEOUT, consequences)
+            .await
+            .map_err(failure)?;
         let Outcome::BrokerConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
         if !validate_only {
             let deadline = Instant::now() + METADATA_TIMEOUT;

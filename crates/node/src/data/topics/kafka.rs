@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
 use crate::base::errors::failure;
+use chronik_history::Consequences;
 use chronik_kafka::backend::{
     self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
 };
@@ -63,6 +64,7 @@ impl Topics {
         more: MorePartitions,
         validate_only: bool,
         timeout: Duration,
+        consequences: &Consequences,
     ) -> Result<(), Failure> {
         let command = Command::CreatePartitions {
             topic: self.known(&more.topic)?.id,
@@ -70,7 +72,7 @@ impl Topics {
             replicas: more.assignments,
             unavailable: self.context.unavailable(),
         };
-        self.change(command, validate_only, timeout).await.map(drop).map_err(failure)
+        self.change(command, validate_only, timeout, consequences).await.map(drop).map_err(failure)
     }
 
     /// Creates topics that a client has asked for and that do not exist. A topic that was deleted a short while ago is reported

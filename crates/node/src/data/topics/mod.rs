@@ -30,6 +30,7 @@ use crate::base::errors::shortened;
 use crate::data::access::Access;
 use chronik_cluster::calls::write_json;
 use chronik_cluster::{ProposalError, now_ms};
+use chronik_history::Consequences;
 use chronik_kafka::LogRateLimiter;
 use chronik_metadata::{
     Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
@@ -148,16 +149,28 @@ impl Topics {
         Ok(topic)
     }
 
-    /// Proposes the command. With `validate_only`, applies it to a copy of the metadata instead.
+    /// Like [`Self::carry_out_tracked`], for a command that has no hazards and no values to undo.
     async fn carry_out(
         &self,
         command: Command,
         validate_only: bool,
         timeout: Duration,
     ) -> Result<Outcome, ProposalError> {
+        debug_assert!(command.subjects().is_none(), "the consequences of this command would be lost");
+        self.carry_out_tracked(command, validate_only, timeout, &Consequences::default()).await
+    }
+
+    /// Proposes the command. With `validate_only`, applies it to a copy of the metadata instead.
+    async fn carry_out_tracked(
+        &self,
+        command: Command,
+        validate_only: bool,
+        timeout: Duration,
+        consequences: &Consequences,
+    ) -> Result<Outcome, ProposalError> {
         self.check_compaction_lags(&command)?;
         if validate_only {
-            self.context.classify(&command);
+            self.context.classify(&command, consequences);
             return Ok((*self.context.metadata.image()).clone().apply(command)?);
         }
         // A command is written to the metadata log before it is applied. A large one is tried here first, so that
@@ -165,7 +178,7 @@ impl Topics {
         if write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND) {
             (*self.context.metadata.image()).clone().apply(command.clone())?;
         }
-        self.context.propose_tracked(command, timeout).await
+        self.context.propose_tracked(command, timeout, consequences).await
     }
 
     /// Rejects a command that sets one of the two compaction lags so that they contradict each other.
@@ -254,6 +267,7 @@ impl Topics {
         mut command: Command,
         validate_only: bool,
         timeout: Duration,
+        consequences: &Consequences,
     ) -> Result<Topic, ProposalError> {
         let image = self.context.metadata.image();
         if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &mut command
@@ -266,7 +280,7 @@ impl Topics {
         if let Command::AlterTopicConfig { changes, .. } | Command::AlterTopic { changes, .. } = &command {
             self.check_remote_storage(changes.get(REMOTE_STORAGE_ENABLE).and_then(Option::as_ref))?;
         }
-        let changed = self.carry_out(command, validate_only, timeout).await?;
+        let changed = self.carry_out_tracked(command, validate_only, timeout, consequences).await?;
         let (Outcome::TopicAltered(topic)
         | Outcome::PartitionsCreated(topic)
         | Outcome::TopicConfigAltered(topic)) = changed

@@ -23,6 +23,7 @@ use chronik_metadata::{BrokerId, Command, MetadataImage, Topic};
 use chronik_util::units::count;
 use uuid::Uuid;
 
+use chronik_node::base::caller::Caller;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::listed;
 use chronik_node::coordinators::groups::ConsumerGroups;
@@ -34,14 +35,6 @@ use users::UserChange;
 /// The most dependants in a list, and in the message of a dry run.
 const MAX_LISTED: usize = 1000;
 const MAX_IN_MESSAGE: usize = 3;
-
-/// Whether the caller may see a resource. A client is the `User` of its principal, such as `User:alice`. A link or a
-/// restore is the `Cluster`.
-pub(crate) type MaySee<'a> = &'a (dyn Fn(ResourceType, &str) -> bool + Sync);
-
-/// The predicate of the running admin request's caller. An unbound caller may see every name.
-pub const CALLER: MaySee<'static> =
-    &|kind, name| chronik_node::base::acl_view::is_allowed(|view| view.sees(kind, name));
 
 /// The changes whose dependants are looked up together.
 #[derive(Default)]
@@ -103,7 +96,7 @@ pub struct Dependants {
 
 impl Dependants {
     /// Looks up the dependants of changes on all nodes.
-    pub(crate) async fn find(&self, changes: Changes<'_>, may_see: MaySee<'_>) -> Lookup {
+    pub(crate) async fn find(&self, changes: Changes<'_>, caller: &Caller) -> Lookup {
         let Changes { topics, users, created_acls, deleted_acls } = changes;
         let acl_settings = self.access.acl_settings().filter(|settings| {
             let restricts =
@@ -128,7 +121,7 @@ impl Dependants {
             dependants.extend(of_acls);
             unknown_because.extend(unknown);
         }
-        let mut lookup = Lookup::new(&snapshot, dependants, may_see);
+        let mut lookup = Lookup::new(&snapshot, dependants, caller);
         if !needs_clients && snapshot.without_groups.is_empty() {
             lookup.unknown_because.clear();
         }
@@ -140,17 +133,17 @@ impl Dependants {
     }
 
     /// Like [`Self::find`], with only those dependants of a topic that the metadata names. It calls no node.
-    pub(crate) fn find_in_metadata(&self, change: TopicChange<'_>, may_see: MaySee<'_>) -> Lookup {
+    pub(crate) fn find_in_metadata(&self, change: TopicChange<'_>, caller: &Caller) -> Lookup {
         let snapshot = Snapshot { image: self.context.metadata.image(), ..Snapshot::default() };
         Lookup::new(
             &snapshot,
             topics::dependants(&self.context.topic_defaults(), &snapshot, &[change]),
-            may_see,
+            caller,
         )
     }
 
     /// Responds to a request of the admin API.
-    pub async fn preview(&self, request: DependantsRequest, may_see: MaySee<'_>) -> DependantList {
+    pub async fn preview(&self, request: DependantsRequest, caller: &Caller) -> DependantList {
         let DependantsRequest {
             alter_topics,
             delete_topics,
@@ -190,16 +183,16 @@ impl Dependants {
             created_acls: bindings(create_acls),
             deleted_acls: bindings(delete_acls),
         };
-        let mut list = self.find(changes, may_see).await.affected();
+        let mut list = self.find(changes, caller).await.affected();
         list.unknown_because.extend((!is_current).then(|| "this node's metadata may be stale".to_owned()));
         list
     }
 }
 
 impl Lookup {
-    fn new(snapshot: &Snapshot, dependants: Vec<Dependant>, may_see: MaySee<'_>) -> Self {
+    fn new(snapshot: &Snapshot, dependants: Vec<Dependant>, caller: &Caller) -> Self {
         let (mut dependants, mut hidden): (Vec<_>, Vec<_>) =
-            dependants.into_iter().partition(|it| is_visible(it, may_see));
+            dependants.into_iter().partition(|it| is_visible(it, caller));
         dependants.sort();
         dependants.dedup();
         hidden.retain(|it| !it.consequence.is_empty());
@@ -264,7 +257,8 @@ impl Lookup {
     }
 }
 
-fn is_visible(dependant: &Dependant, may_see: MaySee<'_>) -> bool {
+fn is_visible(dependant: &Dependant, caller: &Caller) -> bool {
+    let may_see = |kind: ResourceType, name: &str| caller.is_allowed(|view| view.sees(kind, name));
     let principal = dependant.principal.as_deref();
     let own = match dependant.kind {
         DependantKind::Client => may_see(ResourceType::User, principal.unwrap_or_default()),

@@ -16,12 +16,14 @@ use tokio::task::coop::consume_budget;
 use uuid::Uuid;
 
 use super::TopicChanges;
-use crate::changes::dependants::{CALLER, Changes, Lookup, TopicChange};
+use crate::changes::dependants::{Changes, Lookup, TopicChange};
 use crate::changes::topic_query::{Loss, Removal, TopicQuery, TopicReply};
+use crate::changes::visible;
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
 use chronik_metadata::Topic;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::context::groups_of;
 use chronik_node::base::errors::{ServiceError, topic_named};
 use chronik_node::coordinators::groups::unread;
@@ -50,7 +52,7 @@ impl Losses {
     }
 
     /// The effect of these losses on the dependants of the topic.
-    pub(super) fn effect(&self, topic: &Topic, lookup: &Lookup) -> Effect {
+    pub(super) fn effect(&self, topic: &Topic, lookup: &Lookup, caller: &Caller) -> Effect {
         let mut effect = Effect {
             records: self.records(),
             bytes: self.bytes(),
@@ -59,7 +61,7 @@ impl Losses {
             clients: lookup.topic_clients(topic),
             missing_nodes: lookup.missing_nodes.clone(),
         };
-        crate::changes::visible::hide_dependants(&mut effect);
+        visible::hide_dependants(&mut effect, caller);
         effect
     }
 
@@ -87,15 +89,15 @@ impl Losses {
 
 impl TopicChanges {
     /// The effect of a change that deletes the records in `going`, and otherwise leaves the topic as it is.
-    pub(crate) async fn effect(&self, topic: &Topic, going: Option<Removal>) -> Effect {
+    pub(crate) async fn effect(&self, topic: &Topic, going: Option<Removal>, caller: &Caller) -> Effect {
         let losses = OptionFuture::from(going.map(|going| self.losses(topic, going)));
-        let (losses, lookup) = tokio::join!(losses, self.dependants_of(TopicChange::none(topic)));
-        losses.unwrap_or_default().effect(topic, &lookup)
+        let (losses, lookup) = tokio::join!(losses, self.dependants_of(TopicChange::none(topic), caller));
+        losses.unwrap_or_default().effect(topic, &lookup, caller)
     }
 
     /// The lookup behind every preview of one topic.
-    pub(super) async fn dependants_of(&self, change: TopicChange<'_>) -> Lookup {
-        self.dependants.find(Changes::of_topic(change), CALLER).await
+    pub(super) async fn dependants_of(&self, change: TopicChange<'_>, caller: &Caller) -> Lookup {
+        self.dependants.find(Changes::of_topic(change), caller).await
     }
 
     /// Asks the leaders of the topic's partitions which records are deleted.
@@ -114,11 +116,13 @@ impl TopicChanges {
         Losses { known: known.into_values().collect(), unknown }
     }
 
-    pub async fn topic_clients(&self, topic: String) -> Result<TopicClients, ServiceError> {
+    pub async fn topic_clients(&self, topic: String, caller: &Caller) -> Result<TopicClients, ServiceError> {
         let image = self.context.metadata.image();
-        let found = topic_named(&image, &topic)?;
-        let lookup = self.dependants_of(TopicChange::none(found)).await;
-        Ok(TopicClients { clients: lookup.topic_clients(found), missing_nodes: lookup.missing_nodes, topic })
+        let found = topic_named(&image, &topic, caller)?;
+        let lookup = self.dependants_of(TopicChange::none(found), caller).await;
+        let mut clients = lookup.topic_clients(found);
+        visible::clients(&mut clients, caller);
+        Ok(TopicClients { clients, missing_nodes: lookup.missing_nodes, topic })
     }
 
     /// Responds as the leader of partitions, or as the node of clients.

@@ -20,11 +20,12 @@ use chronik_util::{CommandLine, nearest};
 use futures::future::OptionFuture;
 use futures::{StreamExt, stream};
 
-use crate::changes::dependants::{CALLER, Dependants, TopicChange};
+use crate::changes::dependants::{Dependants, TopicChange};
 pub(crate) use crate::changes::topic_query::Removal;
 use chronik_cluster::ProposalError;
-use chronik_history::values_of_topic;
+use chronik_history::{Consequences, values_of_topic};
 use chronik_metadata::{Command, MetadataError, Topic, TopicDefaults, retention_bytes, retention_ms};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{
     ServiceError, TIMEOUT, conflict, invalid, shortened, topic_named, unknown, unknown_topic,
@@ -57,12 +58,19 @@ impl TopicChanges {
         Self { context, topics, consumer_groups, records, dependants }
     }
 
-    pub async fn create_topic(&self, request: CreateTopicRequest) -> Result<TopicAnswer, ServiceError> {
+    pub async fn create_topic(
+        &self,
+        request: CreateTopicRequest,
+        caller: &Caller,
+    ) -> Result<TopicAnswer, ServiceError> {
         let CreateTopicRequest { topic, partitions, replication_factor, config, dry_run, .. } = request;
         let name = topic.clone();
         let new = NewTopic { name, partitions, replication_factor, config, ..NewTopic::default() };
-        let created =
-            self.topics.create(new, dry_run, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
+        let created = self
+            .topics
+            .create(new, dry_run, TIMEOUT)
+            .await
+            .map_err(|e| self.topic_error(&topic, e, caller))?;
         let partitions = created.partitions.len() as u64;
         let replicas = u64::try_from(created.replication_factor()).unwrap_or(0);
         let caveat = if replicas == 2 { ", so it survives no failure" } else { "" };
@@ -77,8 +85,10 @@ impl TopicChanges {
         &self,
         topic: String,
         request: AlterTopicRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<TopicAnswer, ServiceError> {
-        Ok(self.alter_with_dependants(topic, request).await?.0)
+        Ok(self.alter_with_dependants(topic, request, caller, consequences).await?.0)
     }
 
     /// Like [`Self::alter_topic`]. A dry run also returns the dependants that the change affects.
@@ -86,10 +96,12 @@ impl TopicChanges {
         &self,
         topic: String,
         request: AlterTopicRequest,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<(TopicAnswer, DependantList), ServiceError> {
         let AlterTopicRequest { partitions, config: changes, dry_run, .. } = request;
         let image = self.context.metadata.image();
-        let before = topic_named(&image, &topic)?;
+        let before = topic_named(&image, &topic, caller)?;
         if partitions.is_none() && changes.is_empty() {
             let hint = "specify a partition count or settings";
             return Err(invalid(InvalidRequest, "no change was requested", hint));
@@ -104,9 +116,12 @@ impl TopicChanges {
             // Older nodes know this command as well.
             None => Command::AlterTopicConfig { topic: before.id, changes },
         };
-        let hazards = self.context.classify(&command).remove(&before.id).unwrap_or_default();
-        let altered =
-            self.topics.change(command, dry_run, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
+        let hazards = self.context.classify(&command, consequences).remove(&before.id).unwrap_or_default();
+        let altered = self
+            .topics
+            .change(command, dry_run, TIMEOUT, consequences)
+            .await
+            .map_err(|e| self.topic_error(&topic, e, caller))?;
         let defaults = &self.context.topic_defaults();
         let changes = changed_values(before, &altered, defaults);
         let mut message = altered_text(&topic, &changes, dry_run);
@@ -120,11 +135,11 @@ impl TopicChanges {
             let (expired, compactable, lookup) = tokio::join!(
                 OptionFuture::from(expired),
                 OptionFuture::from(compactable),
-                self.dependants_of(change)
+                self.dependants_of(change, caller)
             );
             let expired = expired.unwrap_or_default();
-            let (expected, forfeited) = (expired.effect(before, &lookup), expired.forfeited());
-            message.extend(compactable.map(|all| compactable_text(&all.effect(before, &lookup))));
+            let (expected, forfeited) = (expired.effect(before, &lookup, caller), expired.forfeited());
+            message.extend(compactable.map(|all| compactable_text(&all.effect(before, &lookup, caller))));
             if keeps_other {
                 message += &expired_text(&expected);
             }
@@ -134,7 +149,7 @@ impl TopicChanges {
             }
             (Some(expected), lookup)
         } else {
-            (None, self.dependants.find_in_metadata(change, CALLER))
+            (None, self.dependants.find_in_metadata(change, caller))
         };
         message += &lookup.warning();
         let partitions = altered.partitions.len() as u64;
@@ -145,10 +160,11 @@ impl TopicChanges {
         &self,
         topic: String,
         request: DeleteTopicRequest,
+        caller: &Caller,
     ) -> Result<TopicAnswer, ServiceError> {
         let DeleteTopicRequest { dry_run, for_good, .. } = request;
         let image = self.context.metadata.image();
-        let found = topic_named(&image, &topic).map_err(|mut error| {
+        let found = topic_named(&image, &topic, caller).map_err(|mut error| {
             if for_good && image.deleted_topic(&topic).is_some() {
                 let purge = CommandLine::new("topic purge").operand(&topic);
                 error.remedy = format!("it is already deleted; to erase it: chronikctl {purge}");
@@ -161,9 +177,9 @@ impl TopicChanges {
         let (effect, extent) = if dry_run {
             let (losses, lookup) = tokio::join!(
                 self.losses(found, Removal::All),
-                self.dependants_of(TopicChange::deletion(found))
+                self.dependants_of(TopicChange::deletion(found), caller)
             );
-            let effect = losses.effect(found, &lookup);
+            let effect = losses.effect(found, &lookup, caller);
             let records = format!("{} ({})", records(effect.records), bytes(effect.bytes));
             let extent = extent_text(&records, partitions, effect.unknown_partitions.len());
             (Some(effect), extent + &lookup.warning())
@@ -172,7 +188,10 @@ impl TopicChanges {
             let bound = if losses.unknown.is_empty() { "" } else { "at least " };
             let (name, old) = ("records".to_owned(), Some(format!("{bound}{}", losses.records())));
             changes.push(ChangedValue { name, old, new: None });
-            self.topics.delete(found, for_good, TIMEOUT).await.map_err(|e| self.topic_error(&topic, e))?;
+            self.topics
+                .delete(found, for_good, TIMEOUT)
+                .await
+                .map_err(|e| self.topic_error(&topic, e, caller))?;
             (None, extent_text(&records(losses.records()), partitions, losses.unknown.len()))
         };
         let message = format!("topic {topic} {}: {extent}", done("deleted", dry_run));
@@ -203,16 +222,17 @@ impl TopicChanges {
         &self,
         topic: String,
         request: UndeleteTopicRequest,
+        caller: &Caller,
     ) -> Result<TopicAnswer, ServiceError> {
         let UndeleteTopicRequest { new_name, records, dry_run, .. } = request;
         if records {
-            return self.undelete_records(topic, dry_run).await;
+            return self.undelete_records(topic, dry_run, caller).await;
         }
         let image = self.context.metadata.image();
         let by_id = || image.deleted_topics().get(&topic.parse().ok()?).map(AsRef::as_ref);
         let Some(deleted) = image.deleted_topic(&topic).or_else(by_id) else {
             let mut known: Vec<_> = image.deleted_topics().values().map(|it| &*it.topic.name).collect();
-            known.retain(|name| chronik_node::base::acl_view::is_allowed(|view| view.sees_topic(name)));
+            known.retain(|name| caller.sees_topic(name));
             let detail = format!("there is no deleted topic '{}' to undelete", shortened(&topic));
             let similar = nearest(&topic, &known);
             return Err(unknown(UnknownTopic, detail, similar, "chronikctl topic list --deleted"));
@@ -232,9 +252,14 @@ impl TopicChanges {
     }
 
     /// Brings back the records that were deleted last from a topic.
-    async fn undelete_records(&self, topic: String, dry_run: bool) -> Result<TopicAnswer, ServiceError> {
+    async fn undelete_records(
+        &self,
+        topic: String,
+        dry_run: bool,
+        caller: &Caller,
+    ) -> Result<TopicAnswer, ServiceError> {
         let image = self.context.metadata.image();
-        let partitions = &topic_named(&image, &topic)?.partitions;
+        let partitions = &topic_named(&image, &topic, caller)?.partitions;
         let groups: Vec<_> = partitions.iter().map(|partition| partition.group).collect();
         let undelete = |group| self.records.undelete_records(Undeletion { group, dry_run });
         let back: Vec<_> = stream::iter(groups).map(undelete).buffered(UNDELETED_AT_ONCE).collect().await;
@@ -258,11 +283,11 @@ impl TopicChanges {
     }
 
     /// The error to report. For an unknown topic, it suggests the known name that is nearest.
-    fn topic_error(&self, topic: &str, error: ProposalError) -> ServiceError {
+    fn topic_error(&self, topic: &str, error: ProposalError, caller: &Caller) -> ServiceError {
         match error {
             ProposalError::Refused(
                 MetadataError::UnknownTopic { .. } | MetadataError::UnknownTopicName { .. },
-            ) => unknown_topic(&self.context.metadata.image(), topic),
+            ) => unknown_topic(&self.context.metadata.image(), topic, caller),
             error => error.into(),
         }
     }

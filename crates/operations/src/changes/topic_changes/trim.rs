@@ -16,6 +16,7 @@ use kafka_protocol::error::ResponseError;
 
 use super::TopicChanges;
 use crate::changes::topic_query::{Loss, Removal};
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{
     ErrorKind, ServiceError, TIMEOUT, conflict, invalid, leaderless, partition_named, topic_named,
     unavailable,
@@ -57,17 +58,18 @@ impl TopicChanges {
         &self,
         name: String,
         request: TrimTopicRequest,
+        caller: &Caller,
     ) -> Result<TrimTopicAnswer, ServiceError> {
         let before = Before::of(&request)?;
         let image = self.context.metadata.image();
-        let topic = topic_named(&image, &name)?;
+        let topic = topic_named(&image, &name, caller)?;
         let selected: BTreeSet<i32> = match request.partitions {
             Some(partitions) => partitions.into_iter().collect(),
             None => (0..).take(topic.partitions.len()).collect(),
         };
         let mut can_undelete = true;
         for partition in &selected {
-            let group = partition_named(&image, &name, *partition)?.group;
+            let group = partition_named(&image, &name, *partition, caller)?.group;
             self.records.check_deletion(&image, topic, group).map_err(forbidden)?;
             can_undelete &= self.context.keeps_deleted_records(group);
         }
@@ -75,7 +77,7 @@ impl TopicChanges {
         let mut effect = None;
         if request.dry_run {
             let limits = partitions.iter().map(|one| (one.partition, one.to)).collect();
-            let mut expected = self.effect(topic, Some(Removal::Before(limits))).await;
+            let mut expected = self.effect(topic, Some(Removal::Before(limits)), caller).await;
             expected.unknown_partitions.retain(|partition| selected.contains(partition));
             effect = Some(expected);
         } else {

@@ -15,14 +15,15 @@ use std::sync::Arc;
 use chronik_admin_types::ErrorCode::NoEarlierValues;
 use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoResult};
 use chronik_history::exact::TopicMarks;
-use chronik_history::{ExactChange, destructive};
+use chronik_history::{Consequences, ExactChange, destructive};
 use chronik_metadata::{Command, Revision, Subject};
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use crate::changes::dependants::{CALLER, Changes, Dependants};
+use crate::changes::dependants::{Changes, Dependants};
 use crate::changes::node_settings;
 use crate::changes::topic_changes::TopicChanges;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{ServiceError, TIMEOUT, conflict, topic_replaced};
 use chronik_node::coordinators::groups::ConsumerGroups;
@@ -52,16 +53,21 @@ impl Undo {
         object: &str,
         change: &ExactChange,
         dry_run: bool,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<UndoResult, ServiceError> {
         // The change may have been made through another node a moment ago.
         self.context.metadata.catch_up(TIMEOUT).await?;
         match change {
-            ExactChange::Metadata(revision) => self.revert(object, revision, BTreeMap::new(), dry_run).await,
+            ExactChange::Metadata(revision) => {
+                self.revert(object, revision, BTreeMap::new(), dry_run, caller, consequences).await
+            }
             ExactChange::Destructive { revision, logs } => {
-                self.revert(object, revision, logs.clone(), dry_run).await
+                self.revert(object, revision, logs.clone(), dry_run, caller, consequences).await
             }
             ExactChange::Offsets(revision) => {
-                let response = self.consumer_groups.revert_offsets(revision, dry_run).await?;
+                let response =
+                    self.consumer_groups.revert_offsets(revision, dry_run, caller, consequences).await?;
                 Ok(report::build(response, Vec::new(), dry_run))
             }
             ExactChange::TooLarge | ExactChange::Unknown => {
@@ -76,6 +82,8 @@ impl Undo {
         revision: &Revision,
         mut logs: BTreeMap<Uuid, TopicMarks>,
         dry_run: bool,
+        caller: &Caller,
+        consequences: &Consequences,
     ) -> Result<UndoResult, ServiceError> {
         let image = self.context.metadata.image();
         let topic = object.strip_prefix("topic ").unwrap_or(object);
@@ -88,7 +96,7 @@ impl Undo {
         let mut reverted = (*image).clone();
         reverted.apply(command.clone())?;
         let of_policy = super::policy::hazards(&image, &reverted);
-        destructive::report(of_policy.iter().copied());
+        consequences.add_hazards(of_policy.iter().copied());
         // The change may affect topics for which its entry has no marks, such as those that were created later.
         let defaults = self.context.topic_defaults();
         for (id, hazards) in destructive::between(&reverted, &image, &revision.subject, &defaults) {
@@ -102,13 +110,16 @@ impl Undo {
                 return Err(report::nothing_left(object, &records));
             }
         } else {
-            plan = self.plan(topic, revision).await?;
-            plan.destructive |=
-                self.context.classify(&command).values().any(|it| it.contains(&Hazard::Compaction));
+            plan = self.plan(topic, revision, caller, consequences).await?;
+            plan.destructive |= self
+                .context
+                .classify(&command, consequences)
+                .values()
+                .any(|it| it.contains(&Hazard::Compaction));
         }
         plan.destructive |= !of_policy.is_empty();
         if !dry_run {
-            self.context.propose_tracked(command, TIMEOUT).await?;
+            self.context.propose_tracked(command, TIMEOUT, consequences).await?;
             self.context
                 .metadata
                 .wait_for(Instant::now() + TIMEOUT, |image| image.is_reverted(revision))
@@ -120,7 +131,13 @@ impl Undo {
     }
 
     /// Dry-runs the equivalent change. `topic` matters only for the settings of a topic.
-    async fn plan(&self, topic: &str, revision: &Revision) -> Result<UndoResult, ServiceError> {
+    async fn plan(
+        &self,
+        topic: &str,
+        revision: &Revision,
+        caller: &Caller,
+        consequences: &Consequences,
+    ) -> Result<UndoResult, ServiceError> {
         let Revision { subject, values } = revision;
         let text = |value: &Option<String>| value.clone().or_else(|| Some(subject.no_value().to_owned()));
         let reversed = |value: &ChangedValue| ChangedValue {
@@ -133,8 +150,10 @@ impl Undo {
             Subject::Topic { .. } => {
                 let config = revision.earlier();
                 let request = AlterTopicRequest { config, dry_run: true, ..AlterTopicRequest::default() };
-                let (altered, dependants) =
-                    self.topic_changes.alter_with_dependants(topic.to_owned(), request).await?;
+                let (altered, dependants) = self
+                    .topic_changes
+                    .alter_with_dependants(topic.to_owned(), request, caller, consequences)
+                    .await?;
                 (plan.changes, plan.effect, plan.dependants) = (altered.changes, altered.effect, dependants);
                 plan.destructive = plan
                     .effect
@@ -153,7 +172,7 @@ impl Undo {
                     dry_run: true,
                     reason: None,
                 };
-                for own in node_settings::alter(&self.context, request).await?.overridden_by {
+                for own in node_settings::alter(&self.context, request, consequences).await?.overridden_by {
                     plan.warnings
                         .extend(own.node_id.map(|id| format!("Node {id} keeps its own {}.", own.name)));
                 }
@@ -167,7 +186,7 @@ impl Undo {
                 } else {
                     Changes::of_acls(entry, none)
                 };
-                plan.dependants = self.dependants.find(changes, CALLER).await.affected();
+                plan.dependants = self.dependants.find(changes, caller).await.affected();
             }
         }
         Ok(plan)

@@ -24,8 +24,8 @@ use crate::changes::policy;
 use chronik_cluster::invitation::InvitedNode;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};
-use chronik_history::destructive;
 use chronik_history::redundancy::Reduction;
+use chronik_history::{Consequences, destructive};
 use chronik_metadata::{
     BrokerId, Command, Endpoints, MetadataError, MetadataImage, Operation, OperationKind, OperationResult,
     OperationState, Outcome,
@@ -144,7 +144,11 @@ impl Placement {
         Ok(Self::unregistered_view(subject, kind, dry_run))
     }
 
-    pub async fn rebalance(&self, request: RebalanceRequest) -> Result<OperationView, ServiceError> {
+    pub async fn rebalance(
+        &self,
+        request: RebalanceRequest,
+        consequences: &Consequences,
+    ) -> Result<OperationView, ServiceError> {
         let RebalanceRequest { topics, replication_factor, leaders_only, dry_run, reason } = request;
         let reason = reason.unwrap_or_else(|| "asked for".to_owned());
         let kind = OperationKind::Rebalance { topics, replication_factor, leaders_only, reason };
@@ -152,6 +156,7 @@ impl Placement {
         let reports = self.reports(&image).await;
         let (after, started) = Self::simulate(&image, &kind, dry_run)?;
         let plan = self.plan(&after, Goal::Rebalance { leaders_only }, Some(&kind), &reports);
+        self.classify(&image, &kind, consequences);
         self.begin(&image, started, kind, plan, dry_run, &reports).await
     }
 
@@ -189,6 +194,12 @@ impl Placement {
         }
     }
 
+    /// Adds the hazard of an operation that leaves partitions with fewer replicas.
+    pub(super) fn classify(&self, image: &MetadataImage, kind: &OperationKind, consequences: &Consequences) {
+        let reduction = Reduction::of(image, kind, &self.context.topic_defaults());
+        consequences.add_hazards(reduction.map(|_| Hazard::FewerReplicas));
+    }
+
     pub async fn begin(
         &self,
         image: &MetadataImage,
@@ -199,9 +210,8 @@ impl Placement {
         reports: &Reports,
     ) -> Result<OperationView, ServiceError> {
         let already_runs = image.running_operation().is_some_and(|running| running.id == simulated.id);
-        let reduction = Reduction::of(image, &kind, &self.context.topic_defaults());
-        destructive::report(reduction.as_ref().map(|_| Hazard::FewerReplicas));
         if dry_run {
+            let reduction = Reduction::of(image, &kind, &self.context.topic_defaults());
             let mut view = Self::dry_view(image, &simulated, &plan, reports);
             view.message += &self.describe_tolerance(image, &kind, &plan).await?;
             view.message.extend(reduction.map(|reduction| format!("; {}", reduction.describe())));

@@ -108,7 +108,11 @@ impl Workload {
             let request = request.clone();
             let response = standby
                 .call_any(async move |node| {
-                    node.restore(request, chronik_node::base::caller::Requester::default()).await
+                    node.restore(
+                        request,
+                        chronik_node::base::caller::Caller::unbound(chronik_admin_types::v1::Role::Operator),
+                    )
+                    .await
                 })
                 .await?;
             response.err().is_none_or(|problem| problem.code == Standby).then_some(())
@@ -426,7 +430,11 @@ pub(super) async fn restore_result(
         let request = request.clone();
         let response = session
             .call_any(async move |node| {
-                node.restore(request, chronik_node::base::caller::Requester::default()).await
+                node.restore(
+                    request,
+                    chronik_node::base::caller::Caller::unbound(chronik_admin_types::v1::Role::Operator),
+                )
+                .await
             })
             .await?;
         Some(response).filter(|response| !response.as_ref().is_err_and(|problem| problem.status >= 500))

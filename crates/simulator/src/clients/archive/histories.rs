@@ -14,7 +14,7 @@ use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::{LEVELS, MetadataImage};
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use kafka_protocol::error::ResponseError;
 use tokio::time::sleep;
 
@@ -170,8 +170,11 @@ pub async fn restore(mut session: Session, timeline: String, extent: Extent) -> 
     let mut problem = None;
     let report = until!(format!("{timeline} is restored: {problem:?}"), {
         let request = request.clone();
-        let response =
-            session.call_any(async move |node| node.restore(request, Requester::default()).await).await?;
+        let response = session
+            .call_any(async move |node| {
+                node.restore(request, Caller::unbound(chronik_admin_types::v1::Role::Operator)).await
+            })
+            .await?;
         response.map_err(|error| problem = Some(error)).ok()
     });
     session.trace(format_args!("restores {report:?}"));

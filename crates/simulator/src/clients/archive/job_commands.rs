@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, LetterCounts, RedeliverLettersRequest, RedeliverOffsetsRequest,
     RedeliverRequest, Right, SkipRecordsRequest,
 };
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 
@@ -200,8 +200,10 @@ async fn send_letters_back(session: &mut Session, place: Place) -> Option<(Lette
             republish: true,
             ..RedeliverLettersRequest::default()
         };
-        let by =
-            Requester { rights: [Right::ReadRecords, Right::WriteRecords].into(), ..Requester::default() };
+        let by = Caller {
+            rights: [Right::ReadRecords, Right::WriteRecords].into(),
+            ..Caller::unbound(chronik_admin_types::v1::Role::Operator)
+        };
         let send =
             async |node: chronik_broker::Node| node.redeliver_letters(GROUP.id().into(), request, by).await;
         let page = session.call_any(send).await?.ok().filter(|page| page.errors.is_empty())?;

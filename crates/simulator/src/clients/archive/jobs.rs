@@ -10,7 +10,7 @@ use std::fmt;
 use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
 use chronik_metadata::LETTER_IDENTITY_LEVEL;
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
@@ -230,7 +230,14 @@ impl Workload {
         let request =
             AlterGroupRequest { config: config.into_iter().collect(), ..AlterGroupRequest::default() };
         session
-            .call_any(async |node| node.alter_group(GROUP.id().into(), request, Requester::default()).await)
+            .call_any(async |node| {
+                node.alter_group(
+                    GROUP.id().into(),
+                    request,
+                    Caller::unbound(chronik_admin_types::v1::Role::Operator),
+                )
+                .await
+            })
             .await;
     }
 

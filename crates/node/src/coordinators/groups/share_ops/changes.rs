@@ -15,6 +15,7 @@ use kafka_protocol::error::ResponseError;
 
 use super::leader::{Action, ShareReply};
 use super::states::GroupShares;
+use crate::base::caller::Caller;
 use crate::base::errors::{
     ErrorKind, ServiceError, conflict, leaderless, partition_named, shortened, topic_named,
 };
@@ -32,11 +33,12 @@ impl ConsumerGroups {
         report: &GroupReport,
         topics: Option<&[String]>,
         partitions: Option<&[i32]>,
+        caller: &Caller,
     ) -> Result<Vec<(String, i32)>, ServiceError> {
         let own: Vec<_> =
             report.share_partitions.iter().map(|(topic, index)| (topic.clone(), *index, 0)).collect();
         let mut selected =
-            selection(&self.context.metadata.image(), &own, topics, partitions, ResetTo::Latest)?;
+            selection(&self.context.metadata.image(), &own, topics, partitions, ResetTo::Latest, caller)?;
         let own_topics: BTreeSet<_> = own.iter().map(|(topic, ..)| topic).collect();
         let mut foreign = selected.iter().filter(|it| it.committed.is_none());
         if let Some(it) = foreign.find(|it| partitions.is_some() || !own_topics.contains(&it.topic)) {
@@ -53,10 +55,14 @@ impl ConsumerGroups {
     }
 
     /// A restore or a standby would overwrite the change with the state from the backup.
-    pub(super) fn check_not_restoring(&self, partitions: &[(String, i32)]) -> Result<(), ServiceError> {
+    pub(super) fn check_not_restoring(
+        &self,
+        partitions: &[(String, i32)],
+        caller: &Caller,
+    ) -> Result<(), ServiceError> {
         let image = self.context.metadata.image();
         for (topic, index) in partitions {
-            if partition_named(&image, topic, *index)?.restoring.is_some() {
+            if partition_named(&image, topic, *index, caller)?.restoring.is_some() {
                 let detail = format!("{topic}-{index} is read-only until it is restored or promoted");
                 return Err(conflict(TopicReadOnly, detail, "see chronikctl backup status"));
             }
@@ -89,10 +95,11 @@ impl ConsumerGroups {
         mut report: GroupReport,
         request: PauseGroupRequest,
         pauses: bool,
+        caller: &Caller,
     ) -> Result<GroupPause, ServiceError> {
         let selected =
-            self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref())?;
-        self.check_not_copied(&report.group, &selected).await?;
+            self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref(), caller)?;
+        self.check_not_copied(&report.group, &selected, caller).await?;
         if pauses && selected.is_empty() {
             let detail = format!("share group '{}' has no partitions to pause", shortened(&report.group));
             return Err(conflict(NotSubscribed, detail, "see chronikctl group describe"));
@@ -119,11 +126,12 @@ impl ConsumerGroups {
         report: &mut GroupReport,
         topic: &str,
         partition: i32,
+        caller: &Caller,
     ) -> Result<Option<i64>, ServiceError> {
         report.share_partitions =
-            self.own_partitions(report, Some(&[topic.to_owned()]), Some(&[partition]))?;
+            self.own_partitions(report, Some(&[topic.to_owned()]), Some(&[partition]), caller)?;
         report.added_partitions.clear();
-        self.check_not_copied(&report.group, &report.share_partitions).await?;
+        self.check_not_copied(&report.group, &report.share_partitions, caller).await?;
         let shares = self.with_start_offsets(report, None).await?;
         if report.offsets.is_empty() {
             let detail = format!(
@@ -143,6 +151,7 @@ impl ConsumerGroups {
         partition: (String, i32),
         gap: i64,
         next: Option<i64>,
+        caller: &Caller,
     ) -> Result<Option<i64>, ServiceError> {
         let reply = self
             .at_each_leader(group, std::slice::from_ref(&partition), Action::Status(usize::MAX))
@@ -157,7 +166,7 @@ impl ConsumerGroups {
         }
         let image = self.context.metadata.image();
         let is_compacted =
-            compaction(topic_named(&image, &partition.0)?, &self.context.topic_defaults()).is_some();
+            compaction(topic_named(&image, &partition.0, caller)?, &self.context.topic_defaults()).is_some();
         // In other topics, the gap is a transaction marker, which nobody means to skip.
         let Some(next) = next.filter(|_| is_compacted) else { return Ok(next) };
         let detail =
@@ -185,12 +194,13 @@ impl ConsumerGroups {
         topic: &str,
         partition: i32,
         [first, last]: [i64; 2],
+        caller: &Caller,
     ) -> Result<Vec<[i64; 2]>, ServiceError> {
         let image = self.context.metadata.image();
         if image.level() < LETTER_IDENTITY_LEVEL {
             return Ok(vec![[first, last]]);
         }
-        let state = self.exported_state(group, topic_named(&image, topic)?, partition).await?;
+        let state = self.exported_state(group, topic_named(&image, topic, caller)?, partition).await?;
         let parts: Vec<_> = state.unfinished(first..last.saturating_add(1)).collect();
         let runs = parts.chunk_by(|one, next| one.end == next.start);
         Ok(runs.map(|run| [run[0].start, run[run.len() - 1].end - 1]).collect())
@@ -234,13 +244,14 @@ impl ConsumerGroups {
         &self,
         mut report: GroupReport,
         request: ResetOffsetsRequest,
+        caller: &Caller,
     ) -> Result<OffsetsReport, ServiceError> {
         report.share_partitions =
-            self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref())?;
+            self.own_partitions(&report, request.topics.as_deref(), request.partitions.as_deref(), caller)?;
         report.added_partitions.clear();
-        self.check_not_restoring(&report.share_partitions)?;
+        self.check_not_restoring(&report.share_partitions, caller)?;
         self.add_start_offsets(&mut report, None).await?;
-        let mut changes = self.plan_reset(&report.group, &report.offsets, &request).await?;
+        let mut changes = self.plan_reset(&report.group, &report.offsets, &request, caller).await?;
         changes.retain(|it| report.share_partitions.binary_search(&(it.topic.clone(), it.partition)).is_ok());
         if !request.dry_run {
             let (mut partitions, mut actions) = (Vec::new(), Vec::new());

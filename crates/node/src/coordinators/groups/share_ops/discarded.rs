@@ -13,6 +13,7 @@ use chronik_metadata::JOB_QUEUE_LEVEL;
 use super::changes::confirm;
 use super::leader::{Action, ShareReply};
 use super::ranges::{discard_cause, render};
+use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, invalid, leaderless, shortened};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::share_partitions::SharePartitions;
@@ -26,9 +27,10 @@ impl ConsumerGroups {
         group: String,
         filter: DiscardFilter,
         limit: usize,
+        caller: &Caller,
     ) -> Result<DiscardedRecords, ServiceError> {
         let mut list = DiscardedRecords::default();
-        let mut selected = self.filtered_partitions(&group, &filter).await?;
+        let mut selected = self.filtered_partitions(&group, &filter, caller).await?;
         // Most partitions have discarded nothing, and a silent leader must delay the request only once.
         let mut statuses = self.at_each_leader(&group, &selected, Action::Status(0)).await.into_iter();
         selected.retain(|(topic, partition)| {
@@ -68,9 +70,10 @@ impl ConsumerGroups {
         &self,
         group: String,
         RedeliverRequest { filter, dry_run, .. }: RedeliverRequest,
+        caller: &Caller,
     ) -> Result<RedeliveryResult, ServiceError> {
-        let partitions = self.filtered_partitions(&group, &filter).await?;
-        self.check_not_copied(&group, &partitions).await?;
+        let partitions = self.filtered_partitions(&group, &filter, caller).await?;
+        self.check_not_copied(&group, &partitions, caller).await?;
         let replies = self.at_each_leader(&group, &partitions, Action::Redeliver { filter, dry_run }).await;
         let unlisted = |reply: &ShareReply| {
             if let ShareReply::Redelivered { unlisted, .. } = reply { *unlisted } else { 0 }
@@ -100,6 +103,7 @@ impl ConsumerGroups {
         &self,
         group: String,
         request: RedeliverOffsetsRequest,
+        caller: &Caller,
     ) -> Result<OffsetsRedelivered, ServiceError> {
         let RedeliverOffsetsRequest {
             topic,
@@ -127,8 +131,8 @@ impl ConsumerGroups {
         }
         let filter =
             DiscardFilter { topic: Some(topic), partition: Some(partition), ..DiscardFilter::default() };
-        let partitions = self.filtered_partitions(&group, &filter).await?;
-        self.check_not_copied(&group, &partitions).await?;
+        let partitions = self.filtered_partitions(&group, &filter, caller).await?;
+        self.check_not_copied(&group, &partitions, caller).await?;
         let request = OffsetRedelivery {
             offsets,
             includes_unlisted: include_unlisted,
@@ -152,8 +156,9 @@ impl ConsumerGroups {
         &self,
         group: &str,
         partitions: &[(String, i32)],
+        caller: &Caller,
     ) -> Result<(), ServiceError> {
-        self.check_not_restoring(partitions)?;
+        self.check_not_restoring(partitions, caller)?;
         let image = self.context.metadata.image();
         let linked = partitions.iter().filter_map(|(name, index)| {
             let id = image.topic(name)?.id;
@@ -180,9 +185,10 @@ impl ConsumerGroups {
         &self,
         group: &str,
         filter: &DiscardFilter,
+        caller: &Caller,
     ) -> Result<Vec<(String, i32)>, ServiceError> {
         check(filter).map_err(|(cause, remedy)| invalid(InvalidRequest, cause, remedy))?;
-        let report = self.group_report(group).await?;
+        let report = self.group_report(group, caller).await?;
         if !report.is_share_group {
             let detail =
                 format!("group '{}' is not a share group, so it discards no records", shortened(group));
@@ -193,7 +199,7 @@ impl ConsumerGroups {
             ));
         }
         let topics = filter.topic.as_ref().map(std::slice::from_ref);
-        self.own_partitions(&report, topics, filter.partition.as_ref().map(std::slice::from_ref))
+        self.own_partitions(&report, topics, filter.partition.as_ref().map(std::slice::from_ref), caller)
     }
 }
 

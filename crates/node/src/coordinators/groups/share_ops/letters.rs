@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::{
-    FeatureLevelTooLow, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
+    FeatureLevelTooLow, Forbidden, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
 };
 use chronik_admin_types::v1::{
     DiscardFilter, IsolationLevel, LetterCounts, LettersOfPartition, LettersRedelivered, ReadRecordsRequest,
@@ -20,7 +20,8 @@ use futures::{StreamExt, stream};
 use super::discarded::check;
 use super::leader::{Action, ShareReply};
 use super::ranges::render;
-use crate::base::errors::{ServiceError, conflict, invalid, shortened, unavailable};
+use crate::base::caller::Caller;
+use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid, shortened, unavailable};
 use crate::coordinators::dead_letters::letter::{self, Letter, batch_len};
 use crate::coordinators::dead_letters::verdict::{AtOffset, Judge, Plan, Republication};
 use crate::coordinators::groups::ConsumerGroups;
@@ -40,7 +41,9 @@ impl ConsumerGroups {
         records: &RecordAccess,
         group: &str,
         request: &RedeliverLettersRequest,
+        caller: &Caller,
     ) -> Result<LettersRedelivered, ServiceError> {
+        check_record_rights(caller, request.republish && !request.dry_run)?;
         if self.context.metadata.image().level() < LETTER_IDENTITY_LEVEL {
             let detail = format!("checking dead letters needs feature level {LETTER_IDENTITY_LEVEL}");
             return Err(conflict(
@@ -50,8 +53,9 @@ impl ConsumerGroups {
             ));
         }
         check(&request.filter).map_err(|(cause, remedy)| invalid(InvalidRequest, cause, remedy))?;
-        let own = BTreeSet::from_iter(self.filtered_partitions(group, &DiscardFilter::default()).await?);
-        let (mut response, letters) = self.read_letters(records, group, request).await?;
+        let own =
+            BTreeSet::from_iter(self.filtered_partitions(group, &DiscardFilter::default(), caller).await?);
+        let (mut response, letters) = self.read_letters(records, group, request, caller).await?;
         let (image, mut by_partition) = (self.context.metadata.image(), BTreeMap::<_, Vec<_>>::new());
         for letter in letters {
             by_partition.entry((letter.topic.clone(), letter.partition)).or_default().push(letter);
@@ -62,7 +66,8 @@ impl ConsumerGroups {
                 Some(topic) => {
                     let (topic, partition) = (topic.clone(), at.1);
                     returns.push(
-                        Return { groups: self, records, group, request, topic, partition }.run(letters),
+                        Return { groups: self, records, group, request, caller, topic, partition }
+                            .run(letters),
                     );
                 }
                 None => response.letters.orphaned += letters.len() as u64,
@@ -83,6 +88,7 @@ impl ConsumerGroups {
         records: &RecordAccess,
         group: &str,
         request: &RedeliverLettersRequest,
+        caller: &Caller,
     ) -> Result<(LettersRedelivered, Vec<Letter>), ServiceError> {
         let settings = share_settings(&self.context.config, &self.context.metadata.image(), group);
         let Some(topic) = settings.dead_letter_topic else {
@@ -99,7 +105,7 @@ impl ConsumerGroups {
             filter: Some(SearchFilter { headers: vec![of_group], ..SearchFilter::default() }),
             topic_id: request.topic_id.clone(),
         };
-        let mut read = records.read_with_authors(&topic, read).await?;
+        let mut read = records.read_with_authors(&topic, read, caller).await?;
         let mut found = std::mem::take(&mut read.page.records);
         found.retain(|record| request.filter.since_ms.is_none_or(|since| record.timestamp_ms >= since));
         let letters = found.into_iter().filter_map(|record| {
@@ -118,12 +124,28 @@ impl ConsumerGroups {
     }
 }
 
+/// Rejects a key that may not read dead letters or, if it `writes`, republish them.
+fn check_record_rights(caller: &Caller, writes: bool) -> Result<(), ServiceError> {
+    let (has_rights, rights) = if writes {
+        (caller.has_record_rights(), "the rights records:read and records:write")
+    } else {
+        (caller.may_read_records(), "the right records:read")
+    };
+    if has_rights {
+        return Ok(());
+    }
+    let message = format!("sending these dead letters back requires {rights}");
+    let remedy = "use such a key; an admin can create one with chronikctl key create";
+    Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, message, remedy))
+}
+
 /// The return of the letters of one share partition.
 struct Return<'a> {
     groups: &'a ConsumerGroups,
     records: &'a RecordAccess,
     group: &'a str,
     request: &'a RedeliverLettersRequest,
+    caller: &'a Caller,
     topic: Arc<Topic>,
     partition: i32,
 }
@@ -162,7 +184,7 @@ impl Return<'_> {
     }
 
     async fn send_back(&self, letters: Vec<Letter>, done: &mut Done) -> Result<(), ServiceError> {
-        self.groups.check_not_copied(self.group, &self.place()).await?;
+        self.groups.check_not_copied(self.group, &self.place(), self.caller).await?;
         let state = self.groups.exported_state(self.group, &self.topic, self.partition).await?;
         if state.start_offset().is_none() {
             done.counts.orphaned = letters.len() as u64;
@@ -219,7 +241,7 @@ impl Return<'_> {
                 filter: None,
                 topic_id: Some(self.topic.id.to_string()),
             };
-            let page = self.records.read(&self.topic.name, request).await?;
+            let page = self.records.read(&self.topic.name, request, self.caller).await?;
             if first.offset >= page.end_offset {
                 found.resize(letters.len(), AtOffset::Other);
                 break;
@@ -280,7 +302,7 @@ impl Return<'_> {
                 topic_id: Some(self.topic.id.to_string()),
                 ..WriteRecordsRequest::default()
             };
-            self.records.write(&self.topic.name, batch).await?;
+            self.records.write(&self.topic.name, batch, self.caller).await?;
             written.extend(offsets[..len].iter().map(|(offset, _)| *offset));
             let listed = offsets.drain(..len).filter_map(|(offset, is_listed)| is_listed.then_some(offset));
             let listed: Vec<_> = listed.collect();
