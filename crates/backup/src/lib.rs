@@ -47,7 +47,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use chronik_admin_types::v1::{PromoteRequest, Promoted, RestoreRequest, RestoreResult};
+use chronik_admin_types::v1::{PromoteRequest, Promoted, RestoreResult};
 use chronik_archive::lazy_store::LazyStore;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::Schedule;

@@ -24,8 +24,8 @@ use crate::changes::policy;
 use chronik_cluster::invitation::InvitedNode;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::{ProposalError, now_ms, view};
+use chronik_history::Consequences;
 use chronik_history::redundancy::Reduction;
-use chronik_history::{Consequences, destructive};
 use chronik_metadata::{
     BrokerId, Command, Endpoints, MetadataError, MetadataImage, Operation, OperationKind, OperationResult,
     OperationState, Outcome,
