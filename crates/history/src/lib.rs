@@ -5,7 +5,8 @@
 //! ([`recorder`]), with the [`values`] before and after. Events are the differences between two topology
 //! snapshots ([`topology`]); similar ones are gathered into one event ([`gathering`]), which the leader of
 //! the metadata group records. [`deletions`] reports what retention deletes, and [`timeline`] relates events
-//! to their causes. [`destructive`] defines which changes can remove records or offsets.
+//! to their causes. [`destructive`] defines which changes can remove records or offsets. A change passes its hazards
+//! and its [`exact`] values to the audit through [`Consequences`].
 //!
 //! Everything is pure, except for the recorder, which keeps unrecorded entries in a file, and the [`note`]s that it
 //! receives. Must never: hold a secret, or one entry for each of thousands of partitions that one cause has touched.

@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
 mod failures;
+mod task_locals;
 mod vocabulary;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,8 +3,9 @@
 use super::drain::{relief, returns};
 use super::leadership::TransferTarget;
 use super::moves::check_epoch;
-use super::samples::cluster;
+use super::samples::{caller_seeing, cluster};
 use chronik_metadata::MetadataImage;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ErrorKind, ServiceError, partition_named, topic_named};
 use chronik_raft::liveness::Leadership;
 
@@ -102,11 +103,19 @@ fn a_move_that_was_decided_by_an_older_epoch_is_rejected() {
 #[test]
 fn unknown_names_are_rejected_with_the_nearest_one() {
     let image = cluster(&[&[1]]);
-    let error = topic_named(&image, "order").unwrap_err();
+    let error = topic_named(&image, "order", &Caller::node()).unwrap_err();
     assert_eq!((error.kind, error.code.as_str()), (ErrorKind::NotFound, "unknown_topic"));
     assert_eq!(error.remedy, "did you mean 'orders'? see chronikctl topic list");
     for partition in [-1, 1] {
-        let error = partition_named(&image, "orders", partition).unwrap_err();
+        let error = partition_named(&image, "orders", partition, &Caller::node()).unwrap_err();
         assert_eq!((error.kind, error.code.as_str()), (ErrorKind::NotFound, "unknown_partition"));
     }
+}
+
+#[test]
+fn a_bound_caller_gets_no_suggestion_of_a_hidden_topic() {
+    let image = cluster(&[&[1]]);
+    let remedy = |visible| topic_named(&image, "order", &caller_seeing(&[visible])).unwrap_err().remedy;
+    assert_eq!(remedy("orders"), "did you mean 'orders'? see chronikctl topic list");
+    assert_eq!(remedy("payments"), "see chronikctl topic list");
 }

@@ -1,6 +1,6 @@
 //! A whole node, with a directory for an object store.
 
-use chronik_admin_types::v1::RestoreRequest;
+use chronik_admin_types::v1::{RestoreRequest, Role};
 use uuid::Uuid;
 
 use super::{archive, archived_in, assert_epoch_ends, content, is_current, raise_epoch, until};
@@ -10,8 +10,10 @@ use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{self, Settings};
 use chronik_archive::{Run, names};
 use chronik_cluster::now_ms;
+use chronik_history::Consequences;
 use chronik_log::BatchHeader;
 use chronik_metadata::{Command, HidingKey};
+use chronik_node::base::caller::Caller;
 use chronik_sasl::{ScramCredential, ScramMechanism, UserChange};
 
 const SETTLES_MS: i64 = 15 * 60 * 1000;
@@ -71,7 +73,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let planned = node
         .archive
         .clone()
-        .restore(request("copy", true), chronik_node::base::caller::Requester::default())
+        .restore(request("copy", true), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert_eq!((planned.topics[0].records, planned.topics[0].missing, planned.groups), (3, 0, 1));
@@ -79,7 +81,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let restored = node
         .archive
         .clone()
-        .restore(request("copy", false), chronik_node::base::caller::Requester::default())
+        .restore(request("copy", false), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert_eq!((&restored, restored.warnings.len()), (&planned, 0));
@@ -89,7 +91,10 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let copy = copy().unwrap();
     assert_eq!(copy.config["retention.ms"], "-1");
     assert_eq!(content(&alone, copy.id).await, content(&alone, topic).await);
-    assert_eq!(node.consumer_groups.describe_group("billing").await.unwrap().partitions.len(), 2);
+    assert_eq!(
+        node.consumer_groups.describe_group("billing", &Caller::node()).await.unwrap().partitions.len(),
+        2
+    );
     alone.append(copy.id, 9).await;
     assert_eq!(alone.partition(copy.id).bounds(), (2, 6));
     assert_epoch_ends(&alone, copy.id, epoch, 5);
@@ -97,14 +102,14 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let repeated = node
         .archive
         .clone()
-        .restore(request("copy", false), chronik_node::base::caller::Requester::default())
+        .restore(request("copy", false), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert_eq!(repeated.topics[0].obstacle, None, "an interrupted request can be sent again");
     node.topics.delete(&copy, true, TEST_TIMEOUT).await.unwrap();
     node.archive
         .clone()
-        .restore(request("copy", false), chronik_node::base::caller::Requester::default())
+        .restore(request("copy", false), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert_ne!(node.context.metadata.image().topic("copy").unwrap().id, copy.id);
@@ -112,7 +117,7 @@ async fn a_topic_comes_back_beside_the_living_one_with_its_offsets_and_those_of_
     let again = node
         .archive
         .clone()
-        .restore(request("orders", false), chronik_node::base::caller::Requester::default())
+        .restore(request("orders", false), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert!(again.topics[0].obstacle.is_some(), "a topic that exists is left alone");
@@ -209,7 +214,7 @@ async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_ke
     node.archive.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
     let image = node.context.metadata.image();
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
-    let verified = async || node.archive.verify("orders", 0, 0).await.unwrap();
+    let verified = async || node.archive.verify("orders", 0, 0, &Caller::node()).await.unwrap();
     assert_eq!((verified().await.records, verified().await.damaged.len()), (3, 0));
     let known = node.archive.clusters().await.unwrap().clusters;
     assert_eq!((known.len(), known[0].own, known[0].first_ms.is_some()), (1, true, true));
@@ -234,7 +239,7 @@ async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_ke
         let result = node
             .archive
             .clone()
-            .restore(request, chronik_node::base::caller::Requester::default())
+            .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
             .await
             .unwrap();
         (result.topics[0].missing as usize, result.needs_acceptance)
@@ -287,7 +292,7 @@ async fn tiered_records_of_which_the_archive_has_no_trace_stop_a_restore() {
         let result = node
             .archive
             .clone()
-            .restore(request, chronik_node::base::caller::Requester::default())
+            .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
             .await
             .unwrap();
         assert_eq!(result.warnings, ["the archive has lost records of orders-0: offsets 0 to 0 are missing"]);
@@ -347,8 +352,11 @@ async fn a_restore_replaces_only_an_empty_topic_that_was_created_automatically()
             let (before, topic, new_name) = (id(name), Some("orders".into()), Some(name.into()));
             let replica = alone.partition(before);
             let request = RestoreRequest { topic, new_name, dry_run, ..RestoreRequest::default() };
-            let restored =
-                node.archive.clone().restore(request, chronik_node::base::caller::Requester::default()).await;
+            let restored = node
+                .archive
+                .clone()
+                .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
+                .await;
             assert_eq!(restored.unwrap().topics[0].obstacle.is_none(), name == "empty", "{name}");
             assert_eq!(id(name) != before, name == "empty" && !dry_run, "{name}");
             assert_eq!(replica.is_fenced(), id(name) != before, "{name}");
@@ -395,13 +403,13 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     let image = alone.node().context.metadata.image();
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
     std::fs::remove_dir_all(folder).unwrap();
-    assert_eq!(alone.node().archive.verify("orders", 0, 0).await.unwrap().missing, 3);
+    assert_eq!(alone.node().archive.verify("orders", 0, 0, &Caller::node()).await.unwrap().missing, 3);
     alone.node().archive.drop_cache();
     let lost = partition.read(1, 1, true).await;
     assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");
     let incomplete = || alone.node().archive.report().unwrap().incomplete;
     until("the loss is reported", async || archive(&alone).await && incomplete() == [partition.id()]).await;
-    assert_eq!(alone.node().archive.verify("orders", 0, 0).await.unwrap().missing, 3);
+    assert_eq!(alone.node().archive.verify("orders", 0, 0, &Caller::node()).await.unwrap().missing, 3);
     partition.propose_log_start(3).await.unwrap();
     assert_eq!(content(&alone, topic).await.0, 3..4);
     alone.stop().await;
@@ -607,7 +615,11 @@ async fn a_gap_of_more_offsets_than_an_entry_can_count_is_restored() {
 
     let (from, new_name) = (Some("orders".into()), Some("copy".into()));
     let request = RestoreRequest { topic: from, new_name, ..RestoreRequest::default() };
-    node.archive.clone().restore(request, chronik_node::base::caller::Requester::default()).await.unwrap();
+    node.archive
+        .clone()
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
+        .await
+        .unwrap();
     let copy = || node.context.metadata.image().topic("copy").cloned();
     until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;
     assert_eq!(content(&alone, copy().unwrap().id).await, content(&alone, topic).await);

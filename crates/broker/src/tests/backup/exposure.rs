@@ -1,10 +1,10 @@
 //! Restores of topics that ACLs protect into a cluster that enforces none.
 
-use chronik_admin_types::v1::{Hazard, RestoreRequest, Right};
+use chronik_admin_types::v1::{Hazard, RestoreRequest, Role};
 use chronik_archive::settings;
-use chronik_history::destructive::collect;
+use chronik_history::Consequences;
 use chronik_metadata::Command;
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 
 use super::{archive, archived_in, until};
 use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
@@ -32,10 +32,6 @@ async fn archived_topic(source: &TestNode, name: &str) -> String {
     cluster
 }
 
-fn admin() -> Requester {
-    Requester { is_admin: true, rights: [Right::ReadRecords].into(), ..Requester::default() }
-}
-
 #[tokio::test]
 async fn an_open_cluster_gets_protected_topics_only_if_that_is_accepted() {
     let folder = tempfile::tempdir().unwrap();
@@ -44,14 +40,17 @@ async fn an_open_cluster_gets_protected_topics_only_if_that_is_accepted() {
     source.stop().await;
     for (follow, enforces_acls) in [(false, false), (true, false), (false, true)] {
         let target = start(folder.path(), enforces_acls).await;
-        let restore = |accept_exposure| {
+        let restore = async |accept_exposure| {
             let request = RestoreRequest {
                 cluster: cluster.clone(),
                 follow,
                 accept_exposure,
                 ..RestoreRequest::default()
             };
-            collect(Box::pin(target.node().archive.clone().restore(request, admin())))
+            let (admin, consequences) = (Caller::unbound(Role::Admin), Consequences::default());
+            let result =
+                Box::pin(target.node().archive.clone().restore(request, &admin, &consequences)).await;
+            (result, consequences.take_hazards())
         };
         let image = async || target.node().context.current_image().await.unwrap();
         if !enforces_acls {
@@ -88,7 +87,7 @@ async fn an_open_standby_withholds_a_later_protected_topic() {
         accept_exposure: true,
         ..RestoreRequest::default()
     };
-    archive.clone().restore(request, admin()).await.unwrap();
+    archive.clone().restore(request, &Caller::unbound(Role::Admin), &Consequences::default()).await.unwrap();
     until("the topic is copied", async || context.metadata.image().topic("pay").is_some()).await;
     standby.stop().await;
     source.stop().await;

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::RestoreRequest;
+use chronik_admin_types::v1::{RestoreRequest, Role};
 use chronik_archive::search::Search;
 use chronik_backup::restore::shares::ArchivedShares;
+use chronik_history::Consequences;
 use chronik_metadata::{JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, SHARE_GROUP_STATE_ID};
-use chronik_node::base::caller::Requester;
+use chronik_node::base::caller::Caller;
 use chronik_partition::LivePartition;
 
 use super::{archive, archived_in, is_current, until};
@@ -15,7 +16,12 @@ use crate::tests::test_node::TestNode;
 /// Restores a topic with two groups as `copy`, and returns its partition.
 async fn restore(target: &TestNode, request: RestoreRequest) -> Arc<LivePartition> {
     let node = target.node();
-    let report = node.archive.clone().restore(request, Requester::default()).await.unwrap();
+    let report = node
+        .archive
+        .clone()
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
+        .await
+        .unwrap();
     assert_eq!((report.groups, report.warnings), (2, Vec::new()));
     let copy = || node.context.metadata.image().topic("copy").cloned();
     until("it is restored", async || copy().is_some_and(|it| it.partitions[0].restoring.is_none())).await;

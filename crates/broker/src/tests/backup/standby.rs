@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use chronik_admin_types::ErrorCode::ArchiveIncomplete;
-use chronik_admin_types::v1::{PromoteRequest, RestoreRequest};
+use chronik_admin_types::v1::{PromoteRequest, RestoreRequest, Role};
 use kafka_protocol::error::ResponseError;
 use tempfile::TempDir;
 use uuid::Uuid;
@@ -13,9 +13,11 @@ use super::{archive, archived_in, assert_epoch_ends, content, is_current, raise_
 use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_backup::standby::primary::PrimaryState;
 use chronik_backup::standby::records::Followed;
+use chronik_history::Consequences;
 use chronik_log::BatchBuilder;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_metadata::Command;
+use chronik_node::base::caller::Caller;
 
 /// The id that a topic has in the standby.
 fn own(standby: &TestNode, topic: &str) -> Option<Uuid> {
@@ -92,7 +94,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         .node()
         .archive
         .clone()
-        .restore(request.clone(), chronik_node::base::caller::Requester::default())
+        .restore(request.clone(), &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     assert_eq!(standby.node().context.metadata.image().following(), cluster.as_deref());
@@ -123,7 +125,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     assert_eq!(standby.partition(own(&standby, "orders").unwrap()).bounds().1, 2);
     // A promotion without the archive would continue there, so no offset may be greater.
     standby.node().archive.follow_offsets(cluster.as_deref().unwrap(), false, &mut Vec::new()).await.unwrap();
-    let billing = standby.node().consumer_groups.describe_group("billing").await.unwrap();
+    let billing = standby.node().consumer_groups.describe_group("billing", &Caller::node()).await.unwrap();
     assert_eq!(billing.partitions[0].committed, 2);
     follows(&regions, &standby, &lead, "orders", orders).await;
 
@@ -132,7 +134,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     lead.append(later, 3).await;
     let changes = [("retention.ms".to_owned(), Some("86400000000".to_owned()))].into();
     let command = Command::AlterTopic { topic: orders, total: 2, changes, unavailable: [].into() };
-    lead.node().topics.change(command, false, TEST_TIMEOUT).await.unwrap();
+    lead.node().topics.change(command, false, TEST_TIMEOUT, &Consequences::default()).await.unwrap();
     follows(&regions, &standby, &lead, "later", later).await;
     let image = || standby.node().context.metadata.image();
     until("the settings follow", async || {
@@ -146,7 +148,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
         .node()
         .archive
         .clone()
-        .restore(request, chronik_node::base::caller::Requester::default())
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap_err();
     assert_eq!(rejected.code.as_str(), "standby");
@@ -165,7 +167,7 @@ async fn a_standby_follows_until_it_is_promoted_and_goes_on_from_there() {
     assert_epoch_ends(&standby, copied, epoch, 4);
     lead.append(orders, 5).await;
     assert!(archive(&lead).await);
-    let described = standby.node().consumer_groups.describe_group("billing").await.unwrap();
+    let described = standby.node().consumer_groups.describe_group("billing", &Caller::node()).await.unwrap();
     let committed: Vec<_> = described.partitions.iter().map(|one| one.committed).collect();
     assert_eq!(committed, [4], "no offset is behind the records that were archived");
     let again = standby
@@ -199,7 +201,7 @@ async fn a_standby_continues_from_a_log_start_within_a_batch() {
         .node()
         .archive
         .clone()
-        .restore(request, chronik_node::base::caller::Requester::default())
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     follows(&regions, &standby, &lead, "orders", orders).await;
@@ -256,7 +258,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
         };
         archived
             .clone()
-            .restore(request, chronik_node::base::caller::Requester::default())
+            .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
             .await
             .unwrap()
             .warnings
@@ -266,7 +268,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     until("it waits", async || !archived.report().unwrap().gaps.is_empty()).await;
     let follower = standby.partition(own(&standby, "orders").unwrap());
     assert_eq!(follower.bounds(), (0, 1));
-    let verified = archived.verify("orders", 0, 0).await.unwrap();
+    let verified = archived.verify("orders", 0, 0, &Caller::node()).await.unwrap();
     assert_eq!((verified.records, verified.missing), (2, 1), "it verifies the archive that it follows");
     let forced = PromoteRequest { force: true, ..PromoteRequest::default() };
     let preview = archived.check_promotion(&forced).await.unwrap_err();
@@ -299,7 +301,11 @@ async fn a_promoted_partition_lacks_what_was_archived_after_the_promotion_had_ex
     let (archived, metadata) = (&standby.node().archive, &standby.node().context.metadata);
     let cluster = lead.node().context.metadata.image().cluster_id().map(ToOwned::to_owned);
     let request = RestoreRequest { cluster, follow: true, ..RestoreRequest::default() };
-    archived.clone().restore(request, chronik_node::base::caller::Requester::default()).await.unwrap();
+    archived
+        .clone()
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
+        .await
+        .unwrap();
     follows(&regions, &standby, &lead, "orders", orders).await;
     let follower = standby.partition(own(&standby, "orders").unwrap());
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use chronik_admin_types::v1::{
-    ChangedTimeline, CopyRole, PromoteRequest, Promoted, RestoreRequest, TimelineRequest,
+    ChangedTimeline, CopyRole, PromoteRequest, Promoted, RestoreRequest, Role, TimelineRequest,
 };
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
@@ -14,6 +14,8 @@ use crate::HostName;
 use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_archive::{Object, names};
 use chronik_cluster::now_ms;
+use chronik_history::Consequences;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::ServiceError;
 
 /// A node that has archived a record of the topic that is returned.
@@ -104,7 +106,7 @@ async fn standby_of(store: &Path) -> TestNode {
         .node()
         .archive
         .clone()
-        .restore(request, chronik_node::base::caller::Requester::default())
+        .restore(request, &Caller::unbound(Role::Operator), &Consequences::default())
         .await
         .unwrap();
     standby

@@ -11,9 +11,11 @@ use uuid::Uuid;
 use crate::tests::test_node::{TEST_TIMEOUT, TestNode, one_record};
 use chronik_cluster::now_ms;
 use chronik_coordinator::{Logged, StateLog};
+use chronik_history::Consequences;
 use chronik_kafka::backend::Failure;
 use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Codec, Compression, Retention, Rules, prepare};
 use chronik_metadata::{CONSUMER_OFFSETS, Command};
+use chronik_node::base::caller::Caller;
 use chronik_node::coordinators::state_topic::StateTopic;
 use chronik_partition::{Checked, LivePartition, NewBatch};
 
@@ -121,7 +123,7 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     let partition = alone.partition(topic);
     let undelete = async |dry_run| {
         let request = UndeleteTopicRequest { records: true, dry_run, ..UndeleteTopicRequest::default() };
-        let response = node.topic_changes.undelete_topic("orders".to_owned(), request).await;
+        let response = node.topic_changes.undelete_topic("orders".to_owned(), request, &Caller::node()).await;
         response.map(|response| response.message).map_err(|error| error.code.to_string())
     };
     assert_eq!(undelete(false).await.unwrap_err(), "nothing_deleted");
@@ -136,7 +138,7 @@ async fn the_last_deletion_of_records_can_be_taken_back() {
     let retain = async |ms: &str| {
         let changes = [("retention.ms".to_owned(), Some(ms.to_owned()))].into();
         let command = Command::AlterTopicConfig { topic, changes };
-        node.topics.change(command, false, TEST_TIMEOUT).await.unwrap();
+        node.topics.change(command, false, TEST_TIMEOUT, &Consequences::default()).await.unwrap();
         node.maintenance.enforce_retention().await.unwrap();
     };
     node.maintenance.enforce_retention().await.unwrap();
@@ -184,7 +186,15 @@ async fn stored_records_are_kept_although_their_header_says_that_they_are_old() 
         assert!(partition.has_validation_mark());
 
         let changes = [("retention.ms".to_owned(), Some("1000".to_owned()))].into();
-        node.topics.change(Command::AlterTopicConfig { topic, changes }, false, TEST_TIMEOUT).await.unwrap();
+        node.topics
+            .change(
+                Command::AlterTopicConfig { topic, changes },
+                false,
+                TEST_TIMEOUT,
+                &Consequences::default(),
+            )
+            .await
+            .unwrap();
         node.maintenance.enforce_retention().await.unwrap();
         assert_eq!(partition.bounds(), (3, 3));
     }
@@ -243,7 +253,7 @@ async fn set_retention(alone: &TestNode, topic: Uuid, ms: i64) {
     alone
         .node()
         .topics
-        .change(Command::AlterTopicConfig { topic, changes }, false, TEST_TIMEOUT)
+        .change(Command::AlterTopicConfig { topic, changes }, false, TEST_TIMEOUT, &Consequences::default())
         .await
         .unwrap();
 }

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest};
+use chronik_admin_types::v1::{AlterTopicRequest, DeleteTopicRequest, Hazard};
 use chronik_cluster::now_ms;
+use chronik_history::{Consequences, ExactChange};
+use chronik_node::base::caller::Caller;
 
 use crate::tests::test_node::{TEST_TIMEOUT, TestNode};
 
@@ -18,7 +20,12 @@ async fn a_dry_run_reports_what_retention_deletes() {
     let alter = async |dry_run| {
         let config = BTreeMap::from([("retention.ms".to_owned(), Some("60000".to_owned()))]);
         let request = AlterTopicRequest { config, dry_run, ..AlterTopicRequest::default() };
-        alone.node().topic_changes.alter_topic("orders".into(), request).await.unwrap()
+        alone
+            .node()
+            .topic_changes
+            .alter_topic("orders".into(), request, &Caller::node(), &Consequences::default())
+            .await
+            .unwrap()
     };
     let effect = alter(true).await.effect.unwrap();
     alone.node().maintenance.enforce_retention().await.unwrap();
@@ -30,9 +37,25 @@ async fn a_dry_run_reports_what_retention_deletes() {
     let deleted = alone
         .node()
         .topic_changes
-        .delete_topic("orders".into(), DeleteTopicRequest::default())
+        .delete_topic("orders".into(), DeleteTopicRequest::default(), &Caller::node())
         .await
         .unwrap();
     assert_eq!(deleted.message, "topic orders deleted: 1 record in 1 partition");
+    alone.stop().await;
+}
+
+#[tokio::test]
+async fn a_change_in_a_spawned_task_reports_its_consequences() {
+    let alone = TestNode::start(|_| {}).await;
+    alone.topic("orders", "-1").await;
+    let consequences = Consequences::default();
+    let (changes, shared) = (alone.node().topic_changes.clone(), consequences.clone());
+    let config = BTreeMap::from([("retention.ms".to_owned(), Some("60000".to_owned()))]);
+    let request = AlterTopicRequest { config, ..AlterTopicRequest::default() };
+    let change = async move { changes.alter_topic("orders".into(), request, &Caller::node(), &shared).await };
+    tokio::spawn(change).await.unwrap().unwrap();
+    assert_eq!(consequences.take_hazards(), [Hazard::ShorterRetention].into());
+    let undo_actions: Vec<_> = consequences.take_exact().iter().map(ExactChange::undo_action).collect();
+    assert_eq!(undo_actions, [Some("topic.alter")]);
     alone.stop().await;
 }

@@ -9,9 +9,10 @@ use chronik_admin_types::v1::{
     UndoResult,
 };
 use chronik_cluster::now_ms;
-use chronik_history::{ExactChange, destructive, exact};
+use chronik_history::{Consequences, ExactChange};
 use chronik_log::{BatchBuilder, Limits, RecordSet, batches, validate_produce};
 use chronik_metadata::Command;
+use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::ServiceError;
 use chronik_partition::{Isolation, NewBatch};
 use rand::prelude::*;
@@ -96,9 +97,11 @@ impl Fixture {
     }
 
     async fn committed(&self) -> Option<i64> {
-        until(async || match self.alone.node().consumer_groups.describe_group(&self.name).await {
-            Ok(group) => Some(group.partitions.first().map(|it| it.committed)),
-            Err(error) => (error.code == UnknownGroup).then_some(None),
+        until(async || {
+            match self.alone.node().consumer_groups.describe_group(&self.name, &Caller::node()).await {
+                Ok(group) => Some(group.partitions.first().map(|it| it.committed)),
+                Err(error) => (error.code == UnknownGroup).then_some(None),
+            }
         })
         .await
     }
@@ -118,23 +121,31 @@ impl Fixture {
     async fn set(&self, name: &str, value: Option<&str>) -> (ExactChange, Hazards, i64) {
         let (node, config) =
             (self.alone.node(), BTreeMap::from([(name.to_owned(), value.map(str::to_owned))]));
+        let consequences = Consequences::default();
         let send = async |dry_run| {
             if !name.starts_with("log.") {
                 let request =
                     AlterTopicRequest { config: config.clone(), dry_run, ..AlterTopicRequest::default() };
-                return node.topic_changes.alter_topic(self.name.clone(), request).await.unwrap().effect;
+                return node
+                    .topic_changes
+                    .alter_topic(self.name.clone(), request, &Caller::node(), &consequences)
+                    .await
+                    .unwrap()
+                    .effect;
             }
             let command = Command::AlterBrokerConfig { broker: None, changes: config.clone() };
             if dry_run {
-                node.context.classify(&command);
+                node.context.classify(&command, &consequences);
                 return node.topic_changes.effect_of_defaults(None, config.clone()).await;
             }
-            node.context.propose_tracked(command, TEST_TIMEOUT).await.unwrap();
+            node.context.propose_tracked(command, TEST_TIMEOUT, &consequences).await.unwrap();
             node.context.metadata.catch_up(TEST_TIMEOUT).await.unwrap();
             None
         };
-        let (effect, announced) = destructive::collect(Box::pin(send(true))).await;
-        let ((_, exact), hazards) = destructive::collect(exact::collect(send(false))).await;
+        let effect = Box::pin(send(true)).await;
+        let announced = consequences.take_hazards();
+        Box::pin(send(false)).await;
+        let (exact, hazards) = (consequences.take_exact(), consequences.take_hazards());
         assert_eq!(announced, hazards);
         let stored = serde_json::to_string(&exact[0]).unwrap();
         (serde_json::from_str(&stored).unwrap(), hazards, effect.map_or(0, |effect| effect.records))
@@ -151,7 +162,7 @@ impl Fixture {
             self.alone
                 .node()
                 .topic_changes
-                .trim_topic(self.name.clone(), request)
+                .trim_topic(self.name.clone(), request, &Caller::node())
                 .await
                 .map_or(0, |it| it.records)
         };
@@ -160,24 +171,33 @@ impl Fixture {
     }
 
     async fn reset(&self, offset: i64) -> ExactChange {
+        let (caller, consequences) = (Caller::node(), Consequences::default());
         let send = |dry_run| {
             let (topics, to) = (Some(vec![self.name.clone()]), ResetTo::Offset(offset));
             let request = ResetOffsetsRequest { topics, partitions: None, to, dry_run, reason: None };
-            self.alone.node().consumer_groups.reset_offsets(self.name.clone(), request)
+            self.alone.node().consumer_groups.reset_offsets(
+                self.name.clone(),
+                request,
+                &caller,
+                &consequences,
+            )
         };
         let plan = send(true).await.unwrap();
-        let (done, mut exact) = exact::collect(send(false)).await;
+        let done = Box::pin(send(false)).await;
         assert_eq!((self.committed().await, done.unwrap()), (Some(plan.changes[0].to), plan));
-        exact.remove(0)
+        consequences.take_exact().remove(0)
     }
 
     /// Undoes a change, and checks the result against the preview and against the log.
     async fn undo(&self, change: &ExactChange) -> Result<UndoResult, ServiceError> {
         let (undo, object, start) =
             (&self.alone.node().undo, format!("topic {}", self.name), self.log_start());
-        let plan = Box::pin(undo.undo(&object, change, true)).await?;
+        let plan =
+            Box::pin(undo.undo(&object, change, true, &Caller::node(), &Consequences::default())).await?;
         assert_eq!(self.log_start(), start, "a dry run changes nothing");
-        let done = Box::pin(undo.undo(&object, change, false)).await.unwrap();
+        let done = Box::pin(undo.undo(&object, change, false, &Caller::node(), &Consequences::default()))
+            .await
+            .unwrap();
         assert_eq!((plan.outcome, &plan.records), (done.outcome, &done.records));
         let restored = done.records.first().map_or(0, |topic| topic.restored as i64);
         let deleted = plan.effect.as_ref().map_or(0, |effect| effect.records);
@@ -278,7 +298,13 @@ async fn a_preview_says_that_trimmed_records_can_no_longer_be_undeleted() {
     topic.trim(3).await;
     let config = [("retention.ms".to_owned(), Some(RETENTIONS[2].to_owned()))].into();
     let request = AlterTopicRequest { config, dry_run: true, ..AlterTopicRequest::default() };
-    let plan = topic.alone.node().topic_changes.alter_topic(topic.name.clone(), request).await.unwrap();
+    let plan = topic
+        .alone
+        .node()
+        .topic_changes
+        .alter_topic(topic.name.clone(), request, &Caller::node(), &Consequences::default())
+        .await
+        .unwrap();
     assert!(plan.message.ends_with("the earlier deletion of 3 records becomes permanent"), "{plan:?}");
     topic.set("retention.ms", Some(RETENTIONS[2])).await;
     assert_eq!((topic.expire(3).await, topic.alone.partition(topic.id).first_kept()), (1, 3));

@@ -6,7 +6,7 @@ use chronik_metadata::{Assignment, DynamicDefaults, TopicDefaults};
 
 use super::acls::AclChange;
 use super::*;
-use crate::placement::samples::cluster;
+use crate::placement::samples::{caller_seeing, cluster};
 
 const DEFAULTS: &TopicDefaults = &TopicDefaults {
     min_insync_replicas: 1,
@@ -73,8 +73,8 @@ fn shop(acls: Vec<Binding>) -> Snapshot {
     }
 }
 
-fn of_topic(snapshot: &Snapshot, change: TopicChange<'_>, may_see: MaySee<'_>) -> Lookup {
-    Lookup::new(snapshot, topics::dependants(DEFAULTS, snapshot, &[change]), may_see)
+fn of_topic(snapshot: &Snapshot, change: TopicChange<'_>, caller: &Caller) -> Lookup {
+    Lookup::new(snapshot, topics::dependants(DEFAULTS, snapshot, &[change]), caller)
 }
 
 fn sentences(lookup: &Lookup) -> Vec<String> {
@@ -86,7 +86,7 @@ fn of_acls(snapshot: &Snapshot, is_open: bool, created: Vec<Binding>, deleted: V
     let change = AclChange { settings, created, deleted };
     let (dependants, unknown) = change.of_clients_and_groups(&change.rights(snapshot), snapshot);
     assert_eq!(unknown, None);
-    sentences(&Lookup::new(snapshot, dependants, CALLER))
+    sentences(&Lookup::new(snapshot, dependants, &Caller::node()))
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn a_streams_application_is_affected_according_to_the_role_of_the_topic() {
         let mut after = Topic::clone(before);
         after.config.extend(setting.map(|(name, value)| (name.to_owned(), value.to_owned())));
         let change = TopicChange { partitions, ..TopicChange::alteration(before, &after) };
-        let warning = of_topic(&snapshot, change, CALLER).warning();
+        let warning = of_topic(&snapshot, change, &Caller::node()).warning();
         let expected = expected.map(|text| format!(". Warning: Streams application counter {text}"));
         assert!(
             expected.map_or(warning.is_empty(), |text| warning.starts_with(&text)),
@@ -123,9 +123,8 @@ fn a_streams_application_is_affected_according_to_the_role_of_the_topic() {
 fn dependants_that_the_caller_may_not_see_are_only_counted() {
     let snapshot = shop(Vec::new());
     let orders = snapshot.image.topic("orders").unwrap();
-    assert_eq!(sentences(&of_topic(&snapshot, TopicChange::deletion(orders), CALLER)).len(), 3);
-    let lookup =
-        of_topic(&snapshot, TopicChange::deletion(orders), &|_, name| ["orders", "billing"].contains(&name));
+    assert_eq!(sentences(&of_topic(&snapshot, TopicChange::deletion(orders), &Caller::node())).len(), 3);
+    let lookup = of_topic(&snapshot, TopicChange::deletion(orders), &caller_seeing(&["orders", "billing"]));
     assert_eq!(sentences(&lookup), ["group billing would lose its position in topic orders"]);
     assert_eq!(lookup.warning(), ". Warning: it affects 2 others that you may not see");
     assert_eq!(lookup.affected().hidden, 2);

@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::{AcknowledgeTransactionsRequest, Severity};
 use chronik_metadata::{Command, TransactionCheck};
+use chronik_node::base::caller::Caller;
 use chronik_status::views;
 
 use super::*;
@@ -64,7 +65,7 @@ async fn a_transaction_is_whole_although_its_marker_is_deleted_and_its_producer_
         commit(&alone, &["a"]).await;
     }
     let request = chronik_admin_types::v1::TrimTopicRequest { before_offset: Some(4), ..Default::default() };
-    alone.node().topic_changes.trim_topic("a".into(), request).await.unwrap();
+    alone.node().topic_changes.trim_topic("a".into(), request, &Caller::node()).await.unwrap();
     let alone = alone.roll_back(&disk).await;
     commit(&alone, &["a"]).await;
     assert!(warnings(&alone).concat().starts_with("transactions_unchecked"), "the check has yet to run");

@@ -5,6 +5,7 @@ use chronik_coordinator::partition_for;
 
 use super::*;
 use chronik_log::Outcome;
+use chronik_node::base::caller::Caller;
 use chronik_node::coordinators::transactions::admin::choose;
 use chronik_node::coordinators::transactions::unfinished::{Inquiry, InquiryResult, Unfinished};
 use chronik_status::views;
@@ -92,7 +93,7 @@ async fn a_group_that_has_only_a_marker_before_it_is_not_behind() {
     assert!(groups.put_offsets("g", vec![("a".into(), 0, 1, String::new())], true).await);
     sleep(TEST_TIMEOUT).await;
     let behind = async || {
-        let shown = groups.describe_group("g").await.unwrap().partitions.remove(0);
+        let shown = groups.describe_group("g", &Caller::node()).await.unwrap().partitions.remove(0);
         (shown.high_watermark, shown.lag, shown.first_unread_ms)
     };
     assert_eq!(behind().await, (Some(2), Some(0), None));
