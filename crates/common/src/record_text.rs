@@ -4,26 +4,17 @@
 use std::borrow::Cow;
 use std::fmt::Write;
 
-use chronik_util::screen::{visible, visible_lines};
+use chronik_util::screen::visible;
 
 /// Renders bytes in one line. Control and invisible characters become JSON escapes, and bytes that are not UTF-8
 /// become `\xNN`. Backslashes stay, so that JSON is readable; the result cannot always be converted back.
 pub fn escaped(bytes: &[u8]) -> Cow<'_, str> {
-    escaped_by(bytes, visible)
-}
-
-/// Like [`escaped`], but line breaks stay.
-pub fn escaped_lines(bytes: &[u8]) -> Cow<'_, str> {
-    escaped_by(bytes, visible_lines)
-}
-
-fn escaped_by(bytes: &[u8], escape: fn(&str) -> Cow<'_, str>) -> Cow<'_, str> {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        return escape(text);
+        return visible(text);
     }
     let mut out = String::with_capacity(2 * bytes.len());
     for chunk in bytes.utf8_chunks() {
-        out.push_str(&escape(chunk.valid()));
+        out.push_str(&visible(chunk.valid()));
         for byte in chunk.invalid() {
             out.push_str("\\x");
             push_hex(&mut out, *byte);
@@ -72,7 +63,7 @@ mod tests {
     #[test]
     fn control_characters_and_invalid_bytes_are_escaped() {
         assert_eq!(escaped(b"\x1b[2J\xc2\x9b\x9b \xc3\xa9\n"), r"\u001b[2J\u009b\x9b é\n");
-        assert_eq!(escaped_lines(b"a\r\n\xff"), "a\\r\n\\xff");
+        assert_eq!(escaped(b"a\r\n\xff"), r"a\r\n\xff");
         assert_eq!(hex(b"\0\xab"), "00ab");
         let dump: Vec<_> = hex_dump(b"abc\x1bd", 4).collect();
         assert_eq!(dump, ["00000000  61 62 63 1b  abc.", "00000004  64           d"]);

@@ -230,7 +230,7 @@ fn drained(response: &DrainAnswer) -> Vec<String> {
 }
 
 fn planned_or_started(view: &OperationView, dry_run: bool) -> Vec<String> {
-    if dry_run { render_plan(view).lines().map(str::to_owned).collect() } else { vec![started(view)] }
+    if dry_run { render_plan(view, None).lines().map(str::to_owned).collect() } else { vec![started(view)] }
 }
 
 fn started(view: &OperationView) -> String {

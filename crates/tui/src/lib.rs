@@ -14,18 +14,18 @@
 pub mod act;
 pub mod cmd;
 mod details;
-pub mod draw;
+mod draw;
 pub mod event;
 mod panels;
-pub mod plain;
-pub mod records;
+mod plain;
+mod records;
 pub mod screen;
-pub mod shell;
+mod shell;
 pub mod state;
 #[cfg(test)]
 mod tests;
 pub mod texts;
-pub mod views;
+mod views;
 
 pub use draw::Theme;
 pub use shell::{Stage, TopError, TopOptions, is_watched, record, run, run_demo};

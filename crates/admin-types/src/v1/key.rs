@@ -108,21 +108,6 @@ pub struct NewKeyRequest {
     pub reason: Option<String>,
 }
 
-impl NewKeyRequest {
-    /// Requests a key that has only the rights of its role, and never expires.
-    pub fn new(name: String, role: Role) -> Self {
-        Self {
-            name,
-            role,
-            allow: BTreeSet::new(),
-            expires_in_ms: None,
-            principal: None,
-            dry_run: false,
-            reason: None,
-        }
-    }
-}
-
 /// A new API key: the only time that its secret is shown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreatedKey {

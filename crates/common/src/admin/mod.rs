@@ -9,10 +9,10 @@ mod tests;
 
 pub(crate) use client::innermost;
 pub use client::{
-    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, DashboardItem, EventItem, Query, REQUEST_TIMEOUT,
-    StreamEvent, Subscription, WatchItem,
+    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, DashboardItem, EventItem, Query, StreamEvent,
+    Subscription, WatchItem,
 };
 pub use render::{
-    explain_share, explain_stuck, holder, ids, in_flight, names, problems, progress_line, render_added,
-    render_operation, render_operations, render_plan, render_status, stuck_partition, table,
+    explain_share, explain_stuck, holder, ids, in_flight, names, problems, render_plan, stuck_partition,
+    table,
 };

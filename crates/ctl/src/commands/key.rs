@@ -255,7 +255,9 @@ impl CreateArgs {
             expires_in_ms,
             principal: self.principal,
             reason: self.change.intent.reason,
-            ..NewKeyRequest::new(self.name, role)
+            name: self.name,
+            role,
+            dry_run: self.change.dry_run,
         };
         let warning = unknown_principal(&client, request.principal.as_deref()).await;
         let report = if self.change.dry_run {

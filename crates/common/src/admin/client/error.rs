@@ -1,7 +1,7 @@
 //! The errors of the admin client.
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
-use chronik_admin_types::ErrorCode::{AclDenied, NoLeader, Starting, UnboundKeyRequired};
+use chronik_admin_types::ErrorCode::{AclDenied, Starting, UnboundKeyRequired};
 use chronik_admin_types::Problem;
 
 /// A failed attempt to reach one node.
@@ -150,14 +150,6 @@ impl AdminError {
     /// Chooses between this error and that of an earlier node: the earlier one, unless only this node serves.
     pub(super) fn or_earlier(self, earlier: Option<Self>) -> Self {
         earlier.filter(|earlier| !earlier.is_starting() || self.is_starting()).unwrap_or(self)
-    }
-
-    /// Whether no node can make any change now.
-    pub fn is_unavailable(&self) -> bool {
-        match self {
-            Self::Refused { problem, .. } => problem.code == NoLeader || self.is_starting(),
-            other => matches!(other, Self::Unreachable(_)),
-        }
     }
 
     /// Returns the exit code of a command that ends because of this error.

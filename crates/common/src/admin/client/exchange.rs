@@ -13,7 +13,7 @@ use super::error::{AdminError, Attempt};
 use super::transport::failure;
 
 /// How long a node may take for a whole response.
-pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The largest response that is read, in bytes.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 

@@ -34,14 +34,13 @@ use serde::de::DeserializeOwned;
 
 use self::credential::NO_TOKEN;
 use self::endpoint::Target;
-use self::exchange::{Reply, exchange};
+use self::exchange::{REQUEST_TIMEOUT, Reply, exchange};
 use self::rounds::Rounds;
 use self::transport::Transport;
 
 pub(super) use credential::{Credential, Token};
 pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
-pub use exchange::REQUEST_TIMEOUT;
 pub(crate) use exchange::innermost;
 pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::wait::{Waited, wait};
 use super::{CommandError, CommonArgs, Output, Report, Session, present};
 use crate::admin::client::AdminClient;
-use crate::admin::render::{render_operation, render_plan_within};
+use crate::admin::render::{render_operation, render_plan};
 
 /// The exit code of an operation that failed or was cancelled.
 const NOT_DONE: u8 = 1;
@@ -56,7 +56,7 @@ pub async fn conclude(
 ) -> Result<Report, CommandError> {
     if follow.dry_run {
         let exit_code = if view.blocked_on.is_empty() { 0 } else { IN_THE_WAY };
-        return Ok(Report { text: show(view, common.output, render_plan_within)?, exit_code });
+        return Ok(Report { text: show(view, common.output, render_plan)?, exit_code });
     }
     if follow.no_wait && !view.state.is_finished() {
         session.console.note(&goes_on(&view, common, session.program));

@@ -6,7 +6,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
-use crate::admin::render::{is_behind, problems, render_status_with};
+use crate::admin::render::{is_behind, problems, render_status};
 
 /// The exit code for a cluster that is unhealthy.
 const UNHEALTHY: u8 = 10;
@@ -51,7 +51,7 @@ impl StatusArgs {
             "ClusterStatus",
             &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref() },
             |_| {
-                render_status_with(&status, &lagging, tolerance.as_ref())
+                render_status(&status, &lagging, tolerance.as_ref())
                     + &if is_well { String::new() } else { next() }
             },
             || status.nodes.iter().map(|node| node.node_id.to_string()).collect(),

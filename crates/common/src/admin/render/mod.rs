@@ -13,12 +13,12 @@ pub mod table;
 
 use chronik_admin_types::BlockedOn;
 use chronik_util::screen::{line, paragraph};
+
 pub use group::{explain_stuck, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
-pub use plan::{render_plan, render_plan_within, render_preview};
+pub use plan::{render_plan, render_preview};
 pub use progress::progress_line;
 pub use share::{explain_share, holder, in_flight};
-pub(crate) use status::render_status_with;
 pub use status::{is_behind, problems, render_status};
 
 /// Renders node ids as `1,2,3`.

@@ -8,13 +8,8 @@ use super::operation::title;
 use super::table::{Column, number, prose, render, text};
 use super::{blockers, ids};
 
-/// Renders the response to a dry run, as wide as its contents.
-pub fn render_plan(view: &OperationView) -> String {
-    render_plan_within(view, None)
-}
-
 /// Renders the response to a dry run, for a terminal of `width` columns.
-pub fn render_plan_within(view: &OperationView, width: Option<u16>) -> String {
+pub fn render_plan(view: &OperationView, width: Option<u16>) -> String {
     let mut out = format!("Dry run, nothing is changed: {}\n\n", title(view));
     if view.plan.is_empty() {
         line(&mut out, format_args!("No partition has to change."));

@@ -15,13 +15,8 @@ use super::ids;
 use super::lag::render_lag;
 
 /// Renders the text of `chronikctl status`. `lagging` are partitions whose leaders reported how far their replicas are
-/// behind.
-pub fn render_status(status: &Status, lagging: &[PartitionView]) -> String {
-    render_status_with(status, lagging, None)
-}
-
-/// Like [`render_status`], with the fault tolerance if the node has reported it.
-pub(crate) fn render_status_with(
+/// behind. `tolerance` is absent if the node has not reported it.
+pub fn render_status(
     status: &Status,
     lagging: &[PartitionView],
     tolerance: Option<&FaultTolerance>,

@@ -169,14 +169,14 @@ async fn a_dry_run_shows_the_plan_and_exits_with_10_if_something_is_in_the_way()
     let node = FakeNode::serving(&plan).await;
     let (result, output) =
         run_on("remove-node 4 --force --dry-run", &[&node], &FakeConsole::typing("")).await;
-    assert_eq!((text_of(result), output.as_str()), ((render_plan(&plan), 10), ""));
+    assert_eq!((text_of(result), output.as_str()), ((render_plan(&plan, None), 10), ""));
     assert_eq!(node.requests(), [r#"POST /admin/remove-node {"node_id":4,"force":true,"dry_run":true}"#]);
 
     let free = OperationView { blocked_on: vec![], ..plan };
     let node = FakeNode::serving(&free).await;
     let line = "rebalance --dry-run --topic a --topic b --replication-factor 3";
     let (result, _) = run_on(line, &[&node], &FakeConsole::log()).await;
-    assert_eq!(text_of(result), (render_plan(&free), 0));
+    assert_eq!(text_of(result), (render_plan(&free, None), 0));
     assert_eq!(
         node.requests(),
         [concat!(

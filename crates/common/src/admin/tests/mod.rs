@@ -16,6 +16,7 @@ use self::fake::{FakeConsole, FakeNode, Reply, closed_address};
 use super::command::{ClusterCommand, CommandError, Report, Session};
 use chronik_admin_types::*;
 
+use super::render::*;
 use super::*;
 
 fn node(id: i32, host: &str) -> NodeStatus {

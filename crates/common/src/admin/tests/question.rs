@@ -84,7 +84,7 @@ async fn each_question_has_its_route() {
 async fn a_starting_node_counts_as_unreachable_and_hides_no_other_error() {
     let starting = FakeNode::refusing(503, "starting").await;
     let error = client(&[starting.url()]).fetch_current(&STATUS, [], &[]).await.unwrap_err();
-    assert_eq!((error.is_starting(), error.is_unavailable(), error.exit_code()), (true, true, 3));
+    assert_eq!((error.is_starting(), error.exit_code()), (true, 3));
     let serving = FakeNode::refusing(503, "no_leader").await;
     for urls in [[starting.url(), serving.url()], [serving.url(), starting.url()]] {
         assert_eq!(client(&urls).fetch_current(&STATUS, [], &[]).await.unwrap_err().exit_code(), 1);

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn a_healthy_cluster_looks_as_in_the_manual() {
     assert_eq!(
-        render_status(&healthy(), &[]),
+        render_status(&healthy(), &[], None),
         "\
 Chronik Cluster Status
 ======================
@@ -32,13 +32,13 @@ fn a_cluster_that_is_being_upgraded_shows_the_levels_of_each_node() {
     status.feature_level = 1;
     status.nodes[2].feature_levels = Some(VersionRange::only(1));
     let expected = "(elected by Raft)\nFeature Level: 1 (Node 1 supports 1 to 2, Node 2 supports 1 to 2, Node 3 supports 1)\n\nNode Details:";
-    assert!(render_status(&status, &[]).contains(expected), "{}", render_status(&status, &[]));
+    assert!(render_status(&status, &[], None).contains(expected), "{}", render_status(&status, &[], None));
     assert_eq!(problems(&status), [""; 0]);
 }
 
 #[test]
 fn a_wounded_cluster_says_what_is_wrong_worst_first() {
-    let text = render_status(&wounded(), &[]);
+    let text = render_status(&wounded(), &[], None);
     insta::assert_snapshot!(text, @"
     Chronik Cluster Status
     ======================
@@ -72,7 +72,7 @@ fn the_clusters_own_partitions_are_counted() {
         ..partition(n, Some(1), &[1, 2, 3], isr)
     };
     status.partitions.splice(0..0, (0..50).map(|n| own(n, if n == 7 { &[1, 2] } else { &[1, 2, 3] })));
-    let text = render_status(&status, &[]);
+    let text = render_status(&status, &[], None);
     let (_, below) = text.split_once("\nPartition Assignments:\n").unwrap();
     assert_eq!(
         below,
@@ -124,13 +124,13 @@ fn nodes_that_come_and_go_are_reported_and_are_no_problem() {
     (invited.state, invited.alive) = (NodeState::Invited, false);
     status.nodes.push(invited);
     assert_eq!(problems(&status), [""; 0]);
-    let text = render_status(&status, &[]);
+    let text = render_status(&status, &[], None);
     assert!(text.contains("Nodes: 3 (and 1 invited)\n"), "{text}");
     assert!(text.contains("raft=host3.example.com:5001 (removing)\n"), "{text}");
     assert!(text.contains("raft=host4.example.com:5001 (invited, not started yet)\n"), "{text}");
 
     status.nodes[2].alive = false;
-    assert!(render_status(&status, &[]).contains("(removing, lost contact)\n"));
+    assert!(render_status(&status, &[], None).contains("(removing, lost contact)\n"));
     assert_eq!(problems(&status), ["lost contact with node 3, as seen by node 1"]);
 }
 
@@ -141,7 +141,7 @@ fn a_partition_on_the_move_misses_nothing_but_what_it_had() {
     (moving.adding, moving.removing) = (vec![4], vec![3]);
     status.partitions = vec![moving];
     assert_eq!(problems(&status), [""; 0]);
-    let text = render_status(&status, &[]);
+    let text = render_status(&status, &[], None);
     assert!(
         text.contains(
             "my-topic-0: leader=1, replicas=[1, 2, 4], ISR=[1, 2] (moving: adding [4], removing [3])"
@@ -243,7 +243,7 @@ fn a_dry_run_shows_the_plan_and_what_is_in_the_way() {
         message: "3 nodes would remain, of which 2 make a quorum".into(),
         ..removal()
     };
-    insta::assert_snapshot!(render_plan(&planned), @"
+    insta::assert_snapshot!(render_plan(&planned, None), @"
     Dry run, nothing is changed: remove node 4
 
     PARTITION    FROM   TO       BYTES  REASON
@@ -257,7 +257,7 @@ fn a_dry_run_shows_the_plan_and_what_is_in_the_way() {
       my-topic-0: lost contact with node 5
     ");
     let nothing = OperationView { plan: vec![], blocked_on: vec![], message: String::new(), ..planned };
-    insta::assert_snapshot!(render_plan(&nothing), @"
+    insta::assert_snapshot!(render_plan(&nothing, None), @"
     Dry run, nothing is changed: remove node 4
 
     No partition has to change.

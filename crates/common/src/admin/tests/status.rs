@@ -18,7 +18,7 @@ async fn the_next_node_is_tried_when_one_is_gone_or_not_ready() {
     let good =
         FakeNode::with(vec![Reply::ok(&healthy()), Reply::ok(&serde_json::json!({ "nodes": loss }))]).await;
     let report = status(&[closed_address().await, starting.url(), good.url()]).await.unwrap();
-    let text = render_status(&healthy(), &[]) + "\nFault Tolerance: 1 node, limited by the metadata\n";
+    let text = render_status(&healthy(), &[], None) + "\nFault Tolerance: 1 node, limited by the metadata\n";
     assert_eq!(report, Report { text, exit_code: 0 });
     assert_eq!((starting.request_count(), good.request_count()), (1, 2));
     assert!(good.last_request().contains("x-api-key: correct-horse\r\n"));
@@ -29,7 +29,7 @@ async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
     let node = FakeNode::serving(&wounded()).await;
     let report = status(&[node.url()]).await.unwrap();
     let next = format!("\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
-    assert_eq!(report, Report { text: render_status(&wounded(), &[]) + &next, exit_code: 10 });
+    assert_eq!(report, Report { text: render_status(&wounded(), &[], None) + &next, exit_code: 10 });
 }
 
 #[tokio::test]
