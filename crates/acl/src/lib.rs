@@ -14,6 +14,7 @@ mod filter_index;
 mod host;
 mod patterns;
 mod protection;
+mod role;
 mod rules;
 
 pub use authorizer::{
@@ -25,3 +26,4 @@ pub use filter::{Filter, InvalidFilter, PatternFilter, WireFilter};
 pub use filter_index::FilterIndex;
 pub use host::host_text;
 pub use protection::{ANONYMOUS, Protection, Readers};
+pub use role::{Right, Role};

@@ -177,7 +177,7 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
     if principal.role >= needed {
         return Ok(());
     }
-    let (needed, has) = (name(needed), name(principal.role));
+    let has = principal.role;
     let detail =
         format!("this request requires the role {needed}; {} has the role {has}", principal.described());
     let hint = if let Some(bound) = &principal.kafka_principal {
@@ -216,7 +216,7 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
         return Ok(());
     }
     let detail = format!("this request requires the right {needed}, which {} lacks", principal.described());
-    let role = name(principal.role);
+    let role = principal.role;
     let hint = if principal.has_token() {
         format!("an admin can add {needed} to allow in your rule under [[oidc.grants]]")
     } else {
@@ -239,15 +239,6 @@ pub(super) fn allow_new_name(
         return Ok(());
     }
     allow_right(principal, Right::ReadRecords)
-}
-
-/// The name of a role in requests and answers.
-pub(super) fn name(role: Role) -> &'static str {
-    match role {
-        Role::Read => "read",
-        Role::Operator => "operator",
-        Role::Admin => "admin",
-    }
 }
 
 /// Returns the principal of the request's key. `lookup` finds a key by its id.

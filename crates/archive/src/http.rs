@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use chronik_http::Route;
 use chronik_util::may_use_proxy;
 use futures::{Stream, StreamExt, TryStreamExt, stream};
 use object_store::client::{
@@ -21,7 +22,7 @@ use object_store::client::{
 use object_store::{ClientConfigKey, ClientOptions};
 use rand::seq::SliceRandom;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
-use reqwest::{Body, Client, ClientBuilder, Method, NoProxy, Proxy};
+use reqwest::{Body, Client, ClientBuilder, Method, NoProxy, Proxy, redirect};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use tokio::sync::Notify;
@@ -135,10 +136,9 @@ fn tls_config(options: &ClientOptions) -> Result<rustls::ClientConfig, BuildErro
 
 fn builder(options: &ClientOptions, tls: rustls::ClientConfig) -> reqwest::Result<ClientBuilder> {
     let value = |key| options.get_config_value(&key);
-    let mut builder = Client::builder()
-        .tls_backend_preconfigured(tls)
+    let mut builder = chronik_http::client(tls, Route::Proxied)
+        .redirect(redirect::Policy::default())
         .dns_resolver(Arc::new(ShuffledAddresses))
-        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
         .http1_only()
         .connect_timeout(CONNECT_TIMEOUT)
         .https_only(value(ClientConfigKey::AllowHttp).as_deref() != Some("true"));

@@ -79,8 +79,8 @@ pub fn to_repeat(image: &MetadataImage, position: (u64, u64), archived: &Setting
 
 #[cfg(test)]
 mod tests {
+    use chronik_acl::Role;
     use chronik_metadata::{AccessKey, EXPIRY_LEVEL};
-    use chronik_util::Role;
 
     use super::*;
 

@@ -2,7 +2,4 @@
 //! their output.
 
 pub mod admin;
-mod download;
 pub mod record_text;
-
-pub use download::download;

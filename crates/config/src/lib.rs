@@ -12,7 +12,10 @@
 mod acl;
 mod addresses;
 mod api_key;
+mod changed_value;
 mod client_racks;
+mod config_source;
+mod config_view;
 mod data_dir;
 mod declaration;
 mod discovery;
@@ -46,6 +49,7 @@ mod shown;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod topic_name;
 mod trusted_proxies;
 
 use std::fmt;
@@ -57,7 +61,10 @@ use std::time::Duration;
 
 pub use acl::AclConfig;
 pub use api_key::{ApiKey, ApiKeyError};
+pub use changed_value::ChangedValue;
 pub use client_racks::ClientRacks;
+pub use config_source::ConfigSource;
+pub use config_view::{ConfigEntry, ConfigView};
 pub use declaration::{FromValue, Key};
 pub use discovery::DnsName;
 pub use error::{ConfigError, ConfigErrorKind};
@@ -76,12 +83,15 @@ pub use outside::{Environment, Flags};
 pub use principal_mapping::{PrincipalMapping, PrincipalMappingError};
 pub use shown::Origins;
 pub use tls::TlsFiles;
+pub use topic_name::{MAX_TOPIC_NAME, validate_topic_name};
 pub use trusted_proxies::TrustedProxies;
 
 use chronik_util::HostPort;
 
 /// The file that `chronik-server cluster` reads if none is named. The commands use it to find the node of this machine.
 pub const CLUSTER_CONFIG_FILE: &str = "/etc/chronik/chronik.toml";
+/// The name of the Kafka listener that every node has, at `bind.kafka`.
+pub const DEFAULT_LISTENER: &str = "default";
 /// The ids that a node can have.
 pub const NODE_IDS: RangeInclusive<i64> = 1..=255;
 /// The largest `message_max_bytes`, in bytes. One record batch is one WAL

@@ -16,8 +16,9 @@ use super::layer::{Layer, Located, Origin, Setting};
 use super::section::{Section, parse};
 use super::shown::at;
 use super::tls::{TlsFiles, TlsSettings};
+use crate::DEFAULT_LISTENER;
 use crate::{PrincipalMapping, TrustedProxies};
-use chronik_util::{DEFAULT_LISTENER, HostPort};
+use chronik_util::HostPort;
 
 /// The longest name of a listener, in bytes.
 const MAX_NAME: usize = 64;

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use chronik_util::nearest;
+use chronik_util::screen::shortened;
 
 use super::declaration::{Declaration, DeclaredValues, Value, Values};
 use super::layer::Located;
@@ -71,7 +72,7 @@ fn declarations() -> impl Iterator<Item = &'static Declaration> {
 fn read(setting: &Declaration, text: &str) -> Result<Located<Value>, LiveError> {
     let invalid = |problem: &str, remedy| LiveError::BadValue {
         name: setting.name,
-        problem: chronik_util::screen::visible(&shortened(problem, 2 * MAX_QUOTED)).into_owned(),
+        problem: chronik_util::screen::visible(shortened(problem, 2 * MAX_QUOTED)).into_owned(),
         remedy,
     };
     match setting.read_variable(&Environment::default().or(setting.variable, text)) {
@@ -79,13 +80,9 @@ fn read(setting: &Declaration, text: &str) -> Result<Located<Value>, LiveError> 
         Ok(None) => Err(invalid("the value is empty", "give a value, or use chronikctl config unset".into())),
         Err(ConfigError { problem, remedy, .. }) => {
             // The remedy is cut too, because a value that contains a semicolon can end up in it.
-            Err(invalid(&problem, shortened(&remedy, 2 * MAX_QUOTED)))
+            Err(invalid(&problem, shortened(&remedy, 2 * MAX_QUOTED).to_owned()))
         }
     }
-}
-
-fn shortened(text: &str, characters: usize) -> String {
-    text.chars().take(characters).collect()
 }
 
 impl NodeConfig {
@@ -112,7 +109,7 @@ impl NodeConfig {
         if let Some(setting) = declarations().chain(CLUSTER_WIDE).find(|setting| setting.name == name) {
             return Ok(setting);
         }
-        let (name, view) = (shortened(name, MAX_QUOTED), self.view());
+        let (name, view) = (shortened(name, MAX_QUOTED).to_owned(), self.view());
         let known: Vec<_> =
             view.entries.iter().map(|entry| entry.name.as_str()).chain(OPTIONAL_KEYS).collect();
         if known.contains(&name.as_str()) || OPTIONAL_TABLES.iter().any(|table| name.starts_with(table)) {

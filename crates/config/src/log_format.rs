@@ -1,14 +1,16 @@
 //! `log_format`: whether a node writes its log for people or for programs.
 
-use std::fmt;
 use std::str::FromStr;
+
+use strum::IntoEnumIterator;
 
 use super::error::ConfigError;
 use super::layer::{Located, Setting};
 use super::section::parse;
 
 /// The format of a node's log.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::Display, strum::EnumIter)]
+#[strum(serialize_all = "lowercase")]
 pub enum LogFormat {
     /// A line for people: time, level, message, fields.
     #[default]
@@ -21,20 +23,8 @@ impl FromStr for LogFormat {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match text.to_ascii_lowercase().as_str() {
-            "text" => Ok(Self::Text),
-            "json" => Ok(Self::Json),
-            _ => Err(format!("\"{text}\" is not a log format")),
-        }
-    }
-}
-
-impl fmt::Display for LogFormat {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Text => "text",
-            Self::Json => "json",
-        })
+        let found = Self::iter().find(|format| format.to_string().eq_ignore_ascii_case(text));
+        found.ok_or_else(|| format!("\"{text}\" is not a log format"))
     }
 }
 

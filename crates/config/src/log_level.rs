@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use strum::IntoEnumIterator;
+
 use super::error::{ConfigError, ConfigErrorKind};
 use super::layer::Located;
 
@@ -27,7 +29,8 @@ const MODULES: [&str; 11] = [
 const MAX_LENGTH: usize = 512;
 
 /// The least severe kind of line that is logged.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumIter, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum LogLevel {
     /// Only errors.
     Error,
@@ -41,12 +44,7 @@ pub enum LogLevel {
 
 impl LogLevel {
     fn name(self) -> &'static str {
-        match self {
-            Self::Error => "error",
-            Self::Warn => "warn",
-            Self::Info => "info",
-            Self::Debug => "debug",
-        }
+        self.into()
     }
 }
 
@@ -54,8 +52,7 @@ impl FromStr for LogLevel {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let levels = [Self::Error, Self::Warn, Self::Info, Self::Debug];
-        levels.into_iter().find(|level| level.name() == text).ok_or_else(|| {
+        Self::iter().find(|level| level.name() == text).ok_or_else(|| {
             format!("{text:?} is not a log level; use error, warn, info or debug, as in info,raft=debug")
         })
     }

@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
+use strum::IntoEnumIterator;
+
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Located, Origin, Setting};
 use super::outside::{Environment, boolean, whole_number};
@@ -24,7 +26,8 @@ const KEEPING_MS: RangeInclusive<i64> = DAY_MS..=3660 * DAY_MS;
 const BACKENDS: &str = "use s3, gcs, azure or local";
 
 /// The kind of object store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::EnumIter)]
+#[strum(serialize_all = "lowercase")]
 pub enum StoreKind {
     /// Amazon S3, and whatever speaks its protocol.
     S3,
@@ -36,24 +39,12 @@ pub enum StoreKind {
     Local,
 }
 
-impl StoreKind {
-    const ALL: [(&str, Self); 4] =
-        [("s3", Self::S3), ("gcs", Self::Gcs), ("azure", Self::Azure), ("local", Self::Local)];
-}
-
-impl fmt::Display for StoreKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let name = Self::ALL.iter().find(|(_, kind)| kind == self).map(|(name, _)| *name);
-        f.write_str(name.unwrap_or_default())
-    }
-}
-
 impl FromStr for StoreKind {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let found = Self::ALL.iter().find(|(name, _)| name.eq_ignore_ascii_case(text.trim()));
-        found.map(|(_, kind)| *kind).ok_or_else(|| format!("\"{text}\" is not a supported object store"))
+        let found = Self::iter().find(|kind| kind.to_string().eq_ignore_ascii_case(text.trim()));
+        found.ok_or_else(|| format!("\"{text}\" is not a supported object store"))
     }
 }
 

@@ -80,7 +80,7 @@ impl Environment {
             }
             let text = text_file::read(&path.value).map_err(|cause| {
                 if cause.kind() == ErrorKind::InvalidData {
-                    let problem = format!("{} is UTF-16 or not text", path.value);
+                    let problem = format!("{} is not text", path.value);
                     return error(Kind::Unreadable, problem, "save it as UTF-8");
                 }
                 let problem = format!("cannot read {}: {cause}", path.value);
@@ -318,11 +318,11 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_in_utf_16_is_rejected_with_the_cause() {
+    fn a_secret_that_is_not_text_is_rejected_with_the_cause() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, b"s\0e\0c\0").unwrap();
+        std::fs::write(&file, b"s\xe4c").unwrap();
         let environment = Environment::default().or("S3_SECRET_KEY_FILE", file.path().to_str().unwrap());
         let error = environment.with_files().unwrap_err().to_string();
-        assert!(error.ends_with("is UTF-16 or not text; save it as UTF-8"), "{error}");
+        assert!(error.ends_with("is not text; save it as UTF-8"), "{error}");
     }
 }

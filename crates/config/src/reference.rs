@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
 
+use strum::IntoEnumIterator;
+
 use super::declaration::Values;
 use super::section::SourceFile;
 use super::{Environment, Flags, NodeConfig, file, outside, resolve};
@@ -229,7 +231,7 @@ fn table() -> String {
         let variable = setting.variable.map_or_else(String::new, |name| format!("`{name}`"));
         let Setting { name, takes, meaning, .. } = setting;
         let live = if super::live::names().contains(name) { "yes" } else { "" };
-        let is_cluster_wide = super::policy::Setting::ALL.iter().any(|it| it.keys().contains(name));
+        let is_cluster_wide = super::policy::Setting::iter().any(|it| it.keys().contains(name));
         let scope = if is_cluster_wide && *name != "listeners" {
             " [Cluster-wide](#cluster-wide-settings)."
         } else {

@@ -14,7 +14,7 @@ use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
     TrustedProxies, listener, settings,
 };
-use chronik_util::{ConfigEntry, ConfigView};
+use crate::{ConfigEntry, ConfigView};
 
 /// Where each setting was made, and the values of the [declared settings](super::settings).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use chronik_limits::{LastRejection, Limit, Usage};
 use chronik_util::invariant;
-use chronik_util::limits::{LastRejection, Limit, Usage};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use chronik_acl::{Operation, ResourceType};
-use chronik_util::{Right, Role};
+use chronik_acl::{Right, Role};
 use kafka_protocol::messages::ApiKey;
 
 /// The role and the rights of an API key. They never change.

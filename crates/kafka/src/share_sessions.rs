@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use chronik_util::limits::{self, Usage};
+use chronik_limits::{self as limits, Usage};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 use tokio::time::Instant;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
-use chronik_util::limits::Usage;
+use chronik_limits::Usage;
 use chronik_util::{Latency, LatencyHistogram};
 use chronik_vitals::{ConsumerConnection, ConsumerSelection};
 use kafka_protocol::messages::ApiKey;

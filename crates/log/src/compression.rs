@@ -11,9 +11,11 @@ use super::error::BatchError;
 use super::{gzip, lz4, zstd_frames};
 
 /// A compression codec, by its number in the attributes of a batch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::EnumString, strum::FromRepr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Codec {
     /// Records lie in the batch as they are.
+    #[strum(serialize = "uncompressed")]
     None = 0,
     /// RFC 1952.
     Gzip = 1,
@@ -28,28 +30,12 @@ pub enum Codec {
 impl Codec {
     /// The codec with this number, if Kafka has assigned it.
     pub fn from_id(id: u8) -> Option<Self> {
-        [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd]
-            .into_iter()
-            .find(|codec| *codec as u8 == id)
+        Self::from_repr(id.into())
     }
 
     /// Returns the codec that has this name in `compression.type`.
     pub fn from_name(name: &str) -> Option<Self> {
-        [Self::None, Self::Gzip, Self::Snappy, Self::Lz4, Self::Zstd]
-            .into_iter()
-            .find(|codec| codec.to_string() == name)
-    }
-}
-
-impl fmt::Display for Codec {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::None => "uncompressed",
-            Self::Gzip => "gzip",
-            Self::Snappy => "snappy",
-            Self::Lz4 => "lz4",
-            Self::Zstd => "zstd",
-        })
+        name.parse().ok()
     }
 }
 

@@ -6,10 +6,11 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::Duration;
 
+use chronik_http::{ReadError, Route, root_cause};
 use chronik_tls::pem;
 use chronik_util::is_local_host;
 use oauth2::{AsyncHttpClient, HttpRequest, HttpResponse};
-use reqwest::{Client, Url, redirect};
+use reqwest::{Client, Url};
 
 use crate::LoginError;
 
@@ -43,12 +44,9 @@ impl Http {
             None if url.scheme() == "https" => None,
             None => Some(Vec::new()),
         };
-        let builder = Client::builder()
-            .tls_backend_preconfigured(chronik_tls::https_config(roots, None).map_err(LoginError::Settings)?)
-            .timeout(REQUEST_TIMEOUT)
-            .redirect(redirect::Policy::none())
-            .https_only(!is_local(url));
-        let builder = if is_local(url) { builder.no_proxy() } else { builder };
+        let tls = chronik_tls::https_config(roots, None).map_err(LoginError::Settings)?;
+        let builder =
+            chronik_http::client(tls, Route::to(url)).timeout(REQUEST_TIMEOUT).https_only(!is_local(url));
         Ok(Self { client: builder.build().map_err(|error| unavailable(url, error))?, url: url.clone() })
     }
 
@@ -75,20 +73,19 @@ impl Http {
 
     /// Returns the response, unless its status is a redirect or asks for another attempt.
     async fn send(&self, request: reqwest::Result<reqwest::Request>) -> Result<HttpResponse, LoginError> {
-        let failed = |error: reqwest::Error| unavailable(&self.url, innermost(&error));
-        let mut response = self.client.execute(request.map_err(failed)?).await.map_err(failed)?;
+        let failed = |error: reqwest::Error| unavailable(&self.url, root_cause(&error));
+        let response = self.client.execute(request.map_err(failed)?).await.map_err(failed)?;
         let status = response.status();
         if status.is_redirection() || status.is_server_error() || status.as_u16() == 429 {
             return Err(unavailable(&self.url, format!("HTTP status {status}")));
         }
         let mut whole = HttpResponse::new(Vec::new());
         (*whole.status_mut(), *whole.headers_mut()) = (status, response.headers().clone());
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            if whole.body().len() + chunk.len() > MAX_RESPONSE_BYTES {
-                return Err(unavailable(&self.url, format!("it is larger than {MAX_RESPONSE_BYTES} bytes")));
-            }
-            whole.body_mut().extend_from_slice(&chunk);
-        }
+        *whole.body_mut() =
+            chronik_http::read_body(response, MAX_RESPONSE_BYTES).await.map_err(|error| match error {
+                ReadError::Connection(error) => failed(error),
+                ReadError::TooLarge(_) => unavailable(&self.url, error),
+            })?;
         Ok(whole)
     }
 }
@@ -100,8 +97,4 @@ impl<'c> AsyncHttpClient<'c> for Http {
     fn call(&'c self, request: HttpRequest) -> Self::Future {
         Box::pin(self.send(request.try_into()))
     }
-}
-
-fn innermost(error: &(dyn std::error::Error + 'static)) -> String {
-    std::iter::successors(Some(error), |error| error.source()).last().unwrap_or(error).to_string()
 }

@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chronik_config::DEFAULT_LISTENER;
 use chronik_config::policy::Setting;
-use chronik_util::{DEFAULT_LISTENER, HostPort, VersionRange};
+use chronik_util::{HostPort, VersionRange};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

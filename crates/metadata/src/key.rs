@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_util::{Right, Role};
+use chronik_acl::{Right, Role};
 use serde::{Deserialize, Serialize};
 
 /// Most keys at one time. They are looked up for every request and travel with every snapshot.

@@ -1,6 +1,6 @@
 //! How much of the cluster's limits the metadata uses.
 
-use chronik_util::limits::{self, Usage};
+use chronik_limits::{self as limits, Usage};
 
 use crate::apply::MAX_PARTITIONS;
 use crate::deleted::MAX_DELETED_PARTITIONS;

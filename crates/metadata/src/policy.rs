@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use chronik_config::policy::{InForce, Logins, Report, Setting, Value, Values};
 use serde::{Deserialize, Serialize};
+use strum::IntoEnumIterator;
 
 use super::broker::{BrokerId, FIRST_INCARNATION};
 use super::command::Outcome;
@@ -99,7 +100,7 @@ impl Policy {
     /// Begins the policy from the reports so far. Of values that differ, later brokers inherit the safest.
     fn begin(&mut self) {
         self.has_begun = true;
-        for setting in Setting::ALL {
+        for setting in Setting::iter() {
             let default = self.in_force().default_of(setting);
             let effective = |own: &Option<Value>| own.clone().or(default.clone());
             let own: BTreeMap<_, _> =
@@ -172,7 +173,7 @@ impl MetadataImage {
                 None => None,
             };
         }
-        for setting in Setting::ALL {
+        for setting in Setting::iter() {
             if let Some(value) = self.value_at_run_time(setting) {
                 in_force.values.insert(setting, value);
                 in_force.set_at_run_time.insert(setting);
@@ -190,7 +191,7 @@ impl MetadataImage {
             let is_used = *setting != Setting::ObjectStore || self.has_own_archive();
             self.policy.has_begun && is_used && self.value_at_run_time(*setting).is_none()
         };
-        let decided = Setting::ALL.into_iter().filter(is_decided);
+        let decided = Setting::iter().filter(is_decided);
         decided.filter_map(|setting| Some((setting, self.policy.divergence(setting)?))).collect()
     }
 
@@ -254,7 +255,7 @@ impl MetadataImage {
         if policy.has_begun {
             let had_acls = policy.in_force().value(Setting::AclEnabled) == Some(Value::Flag(true));
             let has_left = !policy.reports.contains_key(&id);
-            for setting in Setting::ALL {
+            for setting in Setting::iter() {
                 let before = previous.as_ref().and_then(|report| report.values.get(&setting));
                 // The first broker that turns ACLs on must bring their exceptions along, or clients are locked out.
                 let is_exception = matches!(setting, Setting::SuperUsers | Setting::AllowEveryone);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_util::Tolerance;
+use chronik_planner::Tolerance;
 
 use crate::broker::BrokerId;
 use crate::image::{MetadataImage, Topic};

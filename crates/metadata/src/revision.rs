@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use chronik_acl::Binding;
+use chronik_config::ChangedValue;
 use chronik_quota::{Entity, Key, QuotaChange};
-use chronik_util::ChangedValue;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

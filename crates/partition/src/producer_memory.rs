@@ -6,8 +6,8 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
+use chronik_limits::{self as limits, LastRejection, Usage};
 use chronik_log::PartitionState;
-use chronik_util::limits::{self, LastRejection, Usage};
 
 use super::LivePartition;
 use super::accumulator::Item;

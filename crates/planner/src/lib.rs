@@ -29,6 +29,7 @@ mod repair;
 mod spread;
 #[cfg(test)]
 mod tests;
+mod tolerance;
 mod voters;
 
 use std::fmt;
@@ -38,6 +39,7 @@ use destination::Shortage;
 pub use leadership::{Handover, Leadership, leadership_moves};
 pub use load::{Led, led};
 use spread::Spread;
+pub use tolerance::Tolerance;
 pub use voters::{MAX_METADATA_VOTERS, metadata_voters};
 
 /// The cluster as the planner sees it.

@@ -5,7 +5,8 @@
 //!
 //! Must never: make a broker vote that is down, or leave fewer spare voters during an outage.
 
-use chronik_util::{Tolerance, majority};
+use crate::Tolerance;
+use chronik_util::majority;
 
 use super::Broker;
 

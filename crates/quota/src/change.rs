@@ -1,6 +1,7 @@
 //! Changes of quotas.
 
 use serde::{Deserialize, Serialize};
+use strum::IntoEnumIterator;
 
 use crate::{
     entity::Entity,
@@ -54,7 +55,7 @@ pub enum InvalidChange {
 
 /// Lists the limits that the entity can have.
 fn names(entity: &Entity) -> String {
-    let keys = Key::ALL.into_iter().filter(|key| key.is_for(entity));
+    let keys = Key::iter().filter(|key| key.is_for(entity));
     keys.map(Key::name).collect::<Vec<_>>().join(", ")
 }
 

@@ -10,6 +10,8 @@ pub const MAX_NAME: usize = 1_000;
 /// The type of a part of an entity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "kebab-case")]
+#[derive(strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum EntityType {
     /// The name of the authenticated principal.
     User,
@@ -20,20 +22,9 @@ pub enum EntityType {
 }
 
 impl EntityType {
-    const ALL: [Self; 3] = [Self::User, Self::ClientId, Self::Ip];
-
     /// Its name in Kafka's protocol.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::User => "user",
-            Self::ClientId => "client-id",
-            Self::Ip => "ip",
-        }
-    }
-
-    /// Returns the type of this name in Kafka's protocol.
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.name() == name)
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
@@ -76,7 +67,7 @@ impl Entity {
     pub fn new(parts: impl IntoIterator<Item = (String, Option<String>)>) -> Result<Self, InvalidEntity> {
         let mut entity = BTreeMap::new();
         for (kind, name) in parts {
-            let kind = EntityType::from_name(&kind).ok_or(InvalidEntity::UnknownType(kind))?;
+            let kind: EntityType = kind.parse().map_err(|_| InvalidEntity::UnknownType(kind))?;
             let name = name.map(|name| checked(kind, name)).transpose()?;
             if entity.insert(kind, name).is_some() {
                 return Err(InvalidEntity::Repeated(kind));

@@ -59,7 +59,8 @@ impl Filter {
     ) -> Result<Self, InvalidFilter> {
         let mut wanted = BTreeMap::new();
         for WireComponent { entity_type, match_type, name } in components {
-            let kind = EntityType::from_name(&entity_type).ok_or(InvalidFilter::UnknownType(entity_type))?;
+            let kind: EntityType =
+                entity_type.parse().map_err(|_| InvalidFilter::UnknownType(entity_type))?;
             let component = match (match_type, name) {
                 (0, Some(name)) if kind == EntityType::Ip => {
                     NameMatch::Exactly(Some(address(&name).unwrap_or(name)))

@@ -22,7 +22,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
-use chronik_util::RecordHeader;
+use chronik_log::RecordHeader;
 use chronik_util::screen::visible;
 use parking_lot::Mutex;
 use serde::Serialize;

@@ -3,14 +3,13 @@
 //! Must never: follow a redirect, which would carry the credentials elsewhere; quote a response, which may echo them.
 
 use std::collections::HashSet;
-use std::error::Error;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use chronik_util::may_use_proxy;
+use chronik_http::{ReadError, Route, root_cause};
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
-use reqwest::{Client, ClientBuilder, StatusCode, Url, redirect};
+use reqwest::{Client, StatusCode, Url};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -101,24 +100,17 @@ fn parse_urls(urls: &str) -> Result<Vec<Url>, String> {
         .ok_or_else(|| "the schema registry URL is not valid; write it like https://registry:8081".into())
 }
 
-fn is_direct(url: &Url) -> bool {
-    !may_use_proxy(url.scheme(), url.host_str())
-}
-
-fn client(config: &RegistryConfig, urls: &[Url], builder: ClientBuilder) -> Result<Client, String> {
+fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client, String> {
     let trusted = match &config.ca_file {
         Some(path) => Some(chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?),
         // A machine without CAs can still use plain HTTP.
         None => urls.iter().all(|url| url.scheme() == "http").then(Vec::new),
     };
     let failed = |cause: String| format!("cannot set up TLS: {cause}; check --schema-registry-ca-file");
-    builder
-        .tls_backend_preconfigured(chronik_tls::https_config(trusted, None).map_err(failed)?)
+    chronik_http::client(chronik_tls::https_config(trusted, None).map_err(failed)?, route)
         .timeout(config.timeout)
-        .redirect(redirect::Policy::none())
-        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
         .build()
-        .map_err(|error| failed(cause(&error)))
+        .map_err(|error| failed(root_cause(&error)))
 }
 
 impl Registry {
@@ -131,8 +123,11 @@ impl Registry {
                     .into(),
             );
         }
-        let http = client(&config, &urls, Client::builder())?;
-        let direct = urls.iter().any(is_direct).then(|| client(&config, &urls, Client::builder().no_proxy()));
+        let http = client(&config, &urls, Route::Proxied)?;
+        let direct = urls
+            .iter()
+            .any(|url| Route::to(url) == Route::Direct)
+            .then(|| client(&config, &urls, Route::Direct));
         let direct = direct.transpose()?;
         Ok(Self { http, direct, urls, credentials: config.credentials, outage: Mutex::default() })
     }
@@ -244,13 +239,13 @@ impl Registry {
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {
-        let http = self.direct.as_ref().filter(|_| is_direct(&url)).unwrap_or(&self.http);
+        let http = self.direct.as_ref().filter(|_| Route::to(&url) == Route::Direct).unwrap_or(&self.http);
         let mut request =
             http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
         if let Some(Credentials { user, password }) = &self.credentials {
             request = request.basic_auth(user, Some(password));
         }
-        let mut response = request.send().await?;
+        let response = request.send().await?;
         match response.status() {
             StatusCode::OK => {}
             StatusCode::NOT_FOUND => return Ok(None),
@@ -281,13 +276,10 @@ impl Registry {
                 });
             }
         }
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await? {
-            if body.len() + chunk.len() > MAX_BYTES {
-                return Err(Failure::Schema(format!("sent more than {} MiB", MAX_BYTES >> 20)));
-            }
-            body.extend_from_slice(&chunk);
-        }
+        let body = chronik_http::read_body(response, MAX_BYTES).await.map_err(|error| match error {
+            ReadError::Connection(error) => error.into(),
+            ReadError::TooLarge(max) => Failure::Schema(format!("sent more than {} MiB", max >> 20)),
+        })?;
         serde_json::from_slice(&body)
             .map(Some)
             .map_err(|_| Failure::Schema("sent something other than a schema; check the URL".into()))
@@ -332,7 +324,7 @@ enum Failure {
 
 impl From<reqwest::Error> for Failure {
     fn from(error: reqwest::Error) -> Self {
-        let cause = cause(&error);
+        let cause = root_cause(&error);
         Self::Registry(if error.is_timeout() {
             "did not respond in time; check the URL or --schema-registry-timeout".into()
         } else if cause.contains("certificate") {
@@ -341,11 +333,4 @@ impl From<reqwest::Error> for Failure {
             format!("cannot be reached: {cause}; check the URL")
         })
     }
-}
-
-fn cause(mut error: &dyn Error) -> String {
-    while let Some(source) = error.source() {
-        error = source;
-    }
-    error.to_string()
 }

@@ -1,7 +1,5 @@
 //! A compiled schema of any format.
 
-use std::fmt;
-
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -16,7 +14,7 @@ const MAX_PAYLOAD: usize = 4 << 20;
 const MAX_NAME: usize = 256;
 
 /// The language of a schema.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, strum::Display)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
     /// Apache Avro.
@@ -24,17 +22,8 @@ pub enum Format {
     /// Protocol Buffers.
     Protobuf,
     /// JSON Schema.
+    #[strum(serialize = "JSON")]
     Json,
-}
-
-impl fmt::Display for Format {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Avro => "Avro",
-            Self::Protobuf => "Protobuf",
-            Self::Json => "JSON",
-        })
-    }
 }
 
 /// The text of a schema, and the name by which others refer to it.

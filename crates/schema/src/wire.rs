@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use chronik_util::RecordHeader;
+use chronik_log::RecordHeader;
 use serde::Serialize;
 use uuid::Uuid;
 

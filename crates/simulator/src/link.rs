@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use chronik_broker::Node;
 use chronik_client::{Dialer, Stream};
+use chronik_config::DEFAULT_LISTENER;
 use chronik_kafka::{Limits, Server};
 use chronik_raft::transport::PeerNetwork;
-use chronik_util::{DEFAULT_LISTENER, HostPort};
+use chronik_util::HostPort;
 use futures::StreamExt;
 use parking_lot::Mutex;
 use rand::RngExt;

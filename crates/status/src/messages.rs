@@ -22,7 +22,7 @@ pub struct NodeReportRequest {
     pub without_groups: bool,
 }
 
-/// The [usage](chronik_util::limits::Usage) of a limit.
+/// The [usage](chronik_limits::Usage) of a limit.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct LimitReport {
     /// The limit's name.

@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use chronik_util::text_file::{self, BOM};
+use chronik_util::text_file;
 use rustls::sign::CertifiedKey;
 use rustls_pki_types::pem::{Error, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};
@@ -114,10 +114,10 @@ fn identity(
 /// # Errors
 /// If the file cannot be read, is broken, or holds no certificate.
 pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    let text = read(path)?;
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
+    let bytes = read(path)?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text(&bytes).as_bytes()).collect();
     let found = found.and_then(|found| if found.is_empty() { Err(Error::NoItemsFound) } else { Ok(found) });
-    found.map_err(|error| described(&error, &text, path, Content::Certificate))
+    found.map_err(|error| described(&error, &bytes, path, Content::Certificate))
 }
 
 /// Reads the first private key of a file.
@@ -125,15 +125,26 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, PemErro
 /// # Errors
 /// If the file cannot be read, is broken, or holds no private key.
 pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
-    let text = read(path)?;
-    PrivateKeyDer::from_pem_slice(&text).map_err(|error| described(&error, &text, path, Content::Key))
+    let bytes = read(path)?;
+    PrivateKeyDer::from_pem_slice(text(&bytes).as_bytes())
+        .map_err(|error| described(&error, &bytes, path, Content::Key))
 }
 
-/// Reads a PEM file without byte order marks. A bundle has one wherever a file with one was appended.
+/// Decodes a PEM file, whose comments may be malformed. A bundle has a byte order mark wherever a file with one was
+/// appended, which would hide that file's first certificate.
+fn text(bytes: &[u8]) -> String {
+    text_file::decode(bytes).text.replace('\u{feff}', "")
+}
+
+/// Reads the text of a PEM file.
 ///
 /// # Errors
-/// If the file cannot be read, is too large, or is UTF-16.
-pub fn read(path: &Path) -> Result<Vec<u8>, PemError> {
+/// If the file cannot be read, or is too large.
+pub fn read_text(path: &Path) -> Result<String, PemError> {
+    Ok(text(&read(path)?))
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, PemError> {
     let unreadable =
         |error| PemError::Unreadable { path: path.to_owned(), cause: text_file::explain(&error) };
     let about = std::fs::metadata(path).map_err(unreadable)?;
@@ -142,9 +153,7 @@ pub fn read(path: &Path) -> Result<Vec<u8>, PemError> {
             "it is not a file of at most {LARGEST_FILE} bytes"
         ))));
     }
-    let bytes = std::fs::read(path).map_err(unreadable)?;
-    let lines = text_file::content(&bytes).map_err(unreadable)?.split_inclusive(|byte| *byte == b'\n');
-    Ok(lines.map(|line| line.strip_prefix(BOM).unwrap_or(line)).collect::<Vec<_>>().concat())
+    std::fs::read(path).map_err(unreadable)
 }
 
 fn described(error: &Error, bytes: &[u8], path: &Path, content: Content) -> PemError {
@@ -222,10 +231,11 @@ mod tests {
     }
 
     #[test]
-    fn files_from_windows_are_read_or_rejected_with_the_cause() {
+    fn files_from_windows_are_read() {
         let one = "\u{feff}-----BEGIN CERTIFICATE-----\r\nAAAA\r\n-----END CERTIFICATE-----\r\n";
         assert_eq!(certificates(file(&one.repeat(2)).path()).unwrap().len(), 2);
-        let error = certificates(file("-\0-\0-\0").path()).unwrap_err().to_string();
-        assert!(error.ends_with("the file is UTF-16 text; save it as UTF-8"), "{error}");
+        let utf16 = file("");
+        std::fs::write(&utf16, one.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap();
+        assert_eq!(certificates(utf16.path()).unwrap().len(), 1);
     }
 }

@@ -23,6 +23,7 @@ use ratatui::layout::Rect;
 use ratatui::{Terminal, TerminalOptions, Viewport};
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::json;
+use strum::IntoEnumIterator;
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
 
@@ -38,7 +39,7 @@ fn main() -> Outcome<()> {
         run(View::Partitions, "", changed, seconds)?;
         run(View::Partitions, "G", changed, seconds)?;
     }
-    for view in View::ALL {
+    for view in View::iter() {
         run(view, "", 1_000, seconds)?;
     }
     Ok(())

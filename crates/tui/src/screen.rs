@@ -5,6 +5,7 @@ use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Modifier, Style};
+use strum::IntoEnumIterator;
 
 use crate::details::{self, Detail};
 use crate::draw::layout::{Band, Want, column, layout, renamed, whole};
@@ -119,7 +120,7 @@ pub(crate) fn panels(state: &State) -> Vec<Panel> {
         };
         places.iter().any(|(other, _)| *other == place)
     };
-    Panel::ALL.into_iter().filter(is_there).collect()
+    Panel::iter().filter(is_there).collect()
 }
 
 /// What a click can hit.

@@ -70,6 +70,11 @@ pub fn broken(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
+/// Returns the first `max` characters of a text.
+pub fn shortened(text: &str, max: usize) -> &str {
+    text.char_indices().nth(max).map_or(text, |(end, _)| &text[..end])
+}
+
 fn escaped(text: &str, shown: impl Fn(char) -> bool) -> Cow<'_, str> {
     if text.chars().all(&shown) {
         return text.into();

@@ -1,18 +1,49 @@
-//! Text files as editors save them: a byte order mark is ignored, and UTF-16 is rejected by name.
+//! Text files as editors save them: in UTF-8, or in the encoding that their byte order mark names.
 //!
 //! Must never: put the contents of a file into an error, because they may be a secret.
 
-use std::io::{self, ErrorKind};
+use std::borrow::Cow;
+use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-/// The byte order mark in UTF-8.
-pub const BOM: &[u8] = "\u{feff}".as_bytes();
+use encoding_rs::{Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytesBuilder;
 
-/// Reads a UTF-8 file. An error of the kind `InvalidData` is about the encoding, and includes its remedy.
+/// The contents of a file as text.
+pub struct Decoded<'a> {
+    /// The text without its byte order mark. U+FFFD stands for each malformed sequence.
+    pub text: Cow<'a, str>,
+    encoding: &'static Encoding,
+    is_malformed: bool,
+}
+
+impl<'a> Decoded<'a> {
+    /// Returns the text unless it is malformed. The error has the kind `InvalidData`, and includes its remedy.
+    pub fn well_formed(self) -> io::Result<Cow<'a, str>> {
+        if self.is_malformed {
+            let problem = format!("the file is not {} text; save it as UTF-8", self.encoding.name());
+            return Err(io::Error::new(ErrorKind::InvalidData, problem));
+        }
+        Ok(self.text)
+    }
+}
+
+/// Turns the contents of a file into text.
+pub fn decode(bytes: &[u8]) -> Decoded<'_> {
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    Decoded { text, encoding, is_malformed }
+}
+
+/// Reads a file of [well-formed](Decoded::well_formed) text.
 pub fn read(path: impl AsRef<Path>) -> io::Result<String> {
-    let bytes = std::fs::read(path)?;
-    str::from_utf8(content(&bytes)?).map(str::to_owned).map_err(|_| wrong_encoding("not UTF-8 text"))
+    Ok(decode(&std::fs::read(path)?).well_formed()?.into_owned())
+}
+
+/// Like [`decode`], for input that is too long for memory or has no end. Unless it is UTF-16, malformed bytes pass
+/// unchanged, because they may belong to a record.
+pub fn stream(input: impl Read) -> impl Read {
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input)
 }
 
 /// Whether all users of the machine can read a file. A Secret that Kubernetes mounts has the mode 0644 by default, but only
@@ -36,30 +67,12 @@ fn is_secret_volume(_: &Path) -> bool {
     false
 }
 
-/// Returns the bytes of a file, or of its beginning, without the byte order mark.
-///
-/// # Errors
-/// If the file is UTF-16.
-pub fn content(bytes: &[u8]) -> io::Result<&[u8]> {
-    match bytes {
-        // Without a byte order mark, every other byte of ASCII text is 0, which is valid UTF-8.
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [1..=0x7f, 0, _, 0, ..] | [0, 1..=0x7f, 0, ..] => {
-            Err(wrong_encoding("UTF-16 text"))
-        }
-        _ => Ok(bytes.strip_prefix(BOM).unwrap_or(bytes)),
-    }
-}
-
 /// Describes an error of this module with its remedy.
 pub fn explain(error: &io::Error) -> String {
     match error.kind() {
         ErrorKind::InvalidData => error.to_string(),
         _ => format!("{error}; check the path and its permissions"),
     }
-}
-
-fn wrong_encoding(found: &str) -> io::Error {
-    io::Error::new(ErrorKind::InvalidData, format!("the file is {found}; save it as UTF-8"))
 }
 
 #[cfg(test)]
@@ -79,13 +92,26 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_rejected_by_name() {
-        for text in ["\u{feff}secret", "secret"] {
-            for order in [u16::to_le_bytes, u16::to_be_bytes] {
-                let bytes: Vec<_> = text.encode_utf16().flat_map(order).collect();
-                assert_eq!(saved(&bytes).unwrap_err(), "the file is UTF-16 text; save it as UTF-8");
-            }
+    fn a_byte_order_mark_selects_utf_16() {
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let bytes: Vec<_> = "\u{feff}pässword".encode_utf16().flat_map(order).collect();
+            assert_eq!(saved(&bytes).unwrap(), "pässword");
+            assert_eq!(io::read_to_string(stream(&bytes[..])).unwrap(), "pässword");
         }
+    }
+
+    #[test]
+    fn malformed_text_is_rejected_with_its_encoding() {
         assert_eq!(saved(b"p\xe4ssword").unwrap_err(), "the file is not UTF-8 text; save it as UTF-8");
+        assert_eq!(saved(b"\xff\xfep\0a").unwrap_err(), "the file is not UTF-16LE text; save it as UTF-8");
+    }
+
+    #[test]
+    fn a_stream_keeps_bytes_that_are_not_text() {
+        for input in [&b"p\xe4\0"[..], b"\xef\xbb\xbfp\xe4\0"] {
+            let mut bytes = Vec::new();
+            stream(input).read_to_end(&mut bytes).unwrap();
+            assert_eq!(bytes, b"p\xe4\0");
+        }
     }
 }

@@ -49,7 +49,7 @@ const SHORT_BITS: u32 = 12;
 pub const ALIGN: u64 = 8;
 
 /// The type of a frame.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::FromRepr)]
 #[repr(u8)]
 pub enum FrameType {
     /// An entry of a group's log.
@@ -84,25 +84,9 @@ pub enum FrameType {
 }
 
 impl FrameType {
-    const ALL: [Self; 13] = [
-        Self::Entry,
-        Self::Vote,
-        Self::Committed,
-        Self::Truncate,
-        Self::Purge,
-        Self::Tombstone,
-        Self::AppState,
-        Self::CheckpointHead,
-        Self::CheckpointGroup,
-        Self::CheckpointTail,
-        Self::Footer,
-        Self::Trailer,
-        Self::Synced,
-    ];
-
     /// The type that `byte` stands for.
     pub fn from_u8(byte: u8) -> Option<Self> {
-        Self::ALL.get(usize::from(byte).checked_sub(1)?).copied()
+        Self::from_repr(byte)
     }
 
     /// Whether the frame changes one group.

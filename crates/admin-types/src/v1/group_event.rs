@@ -1,10 +1,13 @@
 //! The events of one consumer group that no operator has requested.
 
+use strum::IntoEnumIterator;
+
 use super::{Event, EventKind, FINDING_KIND};
 
 /// What happened to a group. [`EventKind`] is released, so these events have the kind `other`, and their message begins
 /// with the [name](Self::name) and a colon. That beginning is a stored format.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumIter, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum GroupEventKind {
     /// Members were removed after a timeout.
     MemberEvicted,
@@ -17,24 +20,15 @@ pub enum GroupEventKind {
 }
 
 impl GroupEventKind {
-    /// Every kind.
-    pub const ALL: [Self; 4] =
-        [Self::MemberEvicted, Self::OffsetsExpired, Self::UnreadDeleted, Self::RecordsSkipped];
-
     /// The name that selects these events.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::MemberEvicted => "member_evicted",
-            Self::OffsetsExpired => "offsets_expired",
-            Self::UnreadDeleted => "unread_deleted",
-            Self::RecordsSkipped => "records_skipped",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 
 /// Returns the kind of this name, if it is one of those that are stored as `other`.
 pub fn event_subkind(name: &str) -> Option<&'static str> {
-    GroupEventKind::ALL.map(GroupEventKind::name).into_iter().chain([FINDING_KIND]).find(|kind| *kind == name)
+    GroupEventKind::iter().map(GroupEventKind::name).chain([FINDING_KIND]).find(|kind| *kind == name)
 }
 
 impl Event {

@@ -67,9 +67,9 @@ pub use acl_check::*;
 pub use action::*;
 pub use audit::*;
 pub use backup::*;
-pub use chronik_util::{
-    ChangedValue, ConfigEntry, ConfigView, JsonField, RecordBytes, RecordHeader, Right, Role, SearchFilter,
-};
+pub use chronik_acl::{Right, Role};
+pub use chronik_config::{ChangedValue, ConfigEntry, ConfigView};
+pub use chronik_log::{JsonField, RecordBytes, RecordHeader, SearchFilter};
 pub use client::*;
 pub use cluster::*;
 pub use connection::*;

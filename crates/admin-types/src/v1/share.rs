@@ -149,8 +149,9 @@ impl InFlightRecords {
 }
 
 /// The state of an unfinished record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum InFlightState {
     /// It waits for a member.
     Available,
@@ -163,17 +164,16 @@ pub enum InFlightState {
 impl InFlightState {
     /// Its name in JSON.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Available => "available",
-            Self::Acquired => "acquired",
-            Self::Archiving => "archiving",
-        }
+        self.into()
     }
 }
 
 /// Why a share group has finished a record that no member accepted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::EnumIter, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum DiscardCause {
     /// A member rejected it.
     Rejected,
@@ -186,17 +186,9 @@ pub enum DiscardCause {
 }
 
 impl DiscardCause {
-    /// All causes.
-    pub const ALL: &[Self] = &[Self::Rejected, Self::DeliveryLimit, Self::Skipped, Self::Retention];
-
     /// Its name in JSON.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Rejected => "rejected",
-            Self::DeliveryLimit => "delivery_limit",
-            Self::Skipped => "skipped",
-            Self::Retention => "retention",
-        }
+        self.into()
     }
 }
 

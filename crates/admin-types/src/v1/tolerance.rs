@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_util::{Tolerance, majority};
+use chronik_planner::Tolerance;
+use chronik_util::majority;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

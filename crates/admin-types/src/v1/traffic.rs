@@ -39,8 +39,11 @@ pub struct RackTraffic {
 }
 
 /// Why records travel.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum TrafficKind {
     /// From a producer to a node.
     Produce,
@@ -57,13 +60,7 @@ pub enum TrafficKind {
 impl TrafficKind {
     /// The name in JSON and in metrics.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Produce => "produce",
-            Self::Forward => "forward",
-            Self::Replication => "replication",
-            Self::Fetch => "fetch",
-            Self::ShareFetch => "share_fetch",
-        }
+        self.into()
     }
 }
 

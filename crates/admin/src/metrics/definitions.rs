@@ -1,8 +1,6 @@
 //! The table of metric families. The Prometheus text, docs/reference/metrics.md and the tests of dashboard and alerts are made
 //! from it.
 
-use std::fmt;
-
 use prometheus_client::metrics::MetricType;
 
 /// One metric family.
@@ -19,7 +17,8 @@ pub struct Family {
 }
 
 /// The Prometheus type of a family.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum Kind {
     /// Grows until the node restarts. Its name ends in `_total`.
     Counter,
@@ -46,17 +45,6 @@ impl Family {
             Kind::Histogram => ["bucket", "sum", "count"].map(|part| format!("{}_{part}", self.name)).into(),
             _ => vec![self.name.to_owned()],
         }
-    }
-}
-
-impl fmt::Display for Kind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Counter => "counter",
-            Self::Gauge => "gauge",
-            Self::Histogram => "histogram",
-            Self::Untyped => "untyped",
-        })
     }
 }
 

@@ -6,7 +6,6 @@ use chronik_admin_types::v1::{Access, Delta, Past};
 use chronik_admin_types::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
 
-use crate::auth::name;
 use crate::route::{Content, Route, SchemaType};
 
 /// The whole document.
@@ -65,7 +64,7 @@ fn operation(route: &Route) -> Value {
     });
     if route.access != Access::Open {
         operation["security"] = json!([{ "key": [] }]);
-        operation["x-role"] = json!(name(route.access.admitted_role()));
+        operation["x-role"] = json!(route.access.admitted_role());
     }
     if let Some(right) = route.access.right() {
         operation["x-right"] = json!(right);

@@ -114,7 +114,7 @@ fn everything() -> MetricsSnapshot {
         appended_bytes: Some(45),
         is_impaired: Some(true),
         findings: vec![("stuck_groups".into(), "warning")],
-        limits: vec![chronik_util::limits::CONNECTIONS.usage(7, 100)],
+        limits: vec![chronik_limits::CONNECTIONS.usage(7, 100)],
         tasks: vec![crate::TaskMetrics {
             name: "retention".into(),
             success_age: Some(Duration::from_secs(8)),

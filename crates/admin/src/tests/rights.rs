@@ -22,7 +22,7 @@ fn declared_right(route: &Route) -> String {
     match route.access.right() {
         Some(right) => right.to_string(),
         None if route.access == Access::Open => "none".into(),
-        None => crate::auth::name(route.access.role()).into(),
+        None => route.access.role().to_string(),
     }
 }
 

@@ -10,6 +10,7 @@ use chronik_admin_types::v1::{
     OffsetsRedelivered, REDELIVER, REDELIVER_LETTERS, REDELIVER_OFFSETS, RedeliverLettersRequest,
     RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
 };
+use strum::IntoEnumIterator;
 
 use super::observe::query::{Query, bad};
 use crate::api_error::ApiError;
@@ -74,11 +75,7 @@ async fn list(
     let query = Query::of(&uri, &PARAMETERS.map(|(name, _)| name))?;
     bound::require_visible(query.get("topic"))?;
     let cause = |name| {
-        DiscardCause::ALL
-            .iter()
-            .copied()
-            .find(|cause| cause.name() == name)
-            .ok_or_else(|| bad("cause", name, CAUSES))
+        DiscardCause::iter().find(|cause| cause.name() == name).ok_or_else(|| bad("cause", name, CAUSES))
     };
     let filter = DiscardFilter {
         topic: query.get("topic").map(str::to_owned),

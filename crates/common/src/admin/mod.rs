@@ -7,7 +7,6 @@ mod render;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use client::innermost;
 pub use client::{
     AdminClient, AdminError, AdminUrl, Attempt, ClientTls, DashboardItem, EventItem, Query, StreamEvent,
     Subscription, WatchItem,

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use chronik_acl::{Right, Role};
 use chronik_sasl::is_user_name;
 use chronik_sasl::oauthbearer::Claims;
-use chronik_util::{Right, Role};
+use strum::IntoEnumIterator;
 
 use super::OidcConfig;
 use crate::acl::USER;
@@ -16,9 +17,6 @@ use crate::error::{ConfigError, ConfigErrorKind as Kind};
 use crate::layer::Located;
 use crate::section::Section;
 
-const ROLES: [(&str, Role); 3] = [("read", Role::Read), ("operator", Role::Operator), ("admin", Role::Admin)];
-const RIGHTS: [(&str, Right); 2] =
-    [("records:read", Right::ReadRecords), ("records:write", Right::WriteRecords)];
 /// The principal of Kafka clients that have not authenticated.
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
@@ -110,9 +108,8 @@ impl Grant {
         let (claim, value, role) = (section.text("claim")?, section.text("value")?, section.text("role")?);
         let (claim, value) =
             (section.required("claim", claim)?.value, section.required("value", value)?.value);
-        let role = one_of(&ROLES, &section.required("role", role)?)?;
-        let allow =
-            section.texts("allow")?.iter().map(|right| one_of(&RIGHTS, right)).collect::<Result<_, _>>()?;
+        let role = one_of(&section.required("role", role)?)?;
+        let allow = section.texts("allow")?.iter().map(|right| one_of(right)).collect::<Result<_, _>>()?;
         let binding = match (section.text("principal")?, section.text("principal_claim")?) {
             (Some(_), Some(claim)) => {
                 let (problem, remedy) = ("principal is also set", "keep one of the two");
@@ -132,9 +129,9 @@ impl Grant {
     }
 }
 
-fn one_of<T: Copy>(known: &[(&str, T)], text: &Located<String>) -> Result<T, ConfigError> {
-    known.iter().find(|(name, _)| *name == text.value).map(|(_, value)| *value).ok_or_else(|| {
-        let names: Vec<_> = known.iter().map(|(name, _)| *name).collect();
+fn one_of<T: IntoEnumIterator + fmt::Display>(text: &Located<String>) -> Result<T, ConfigError> {
+    T::iter().find(|known| known.to_string() == text.value).ok_or_else(|| {
+        let names: Vec<_> = T::iter().map(|known| known.to_string()).collect();
         let problem = format!("{:?} is not known", text.value);
         ConfigError::new(Kind::BadValue, &text.origin, problem, format!("use one of {}", names.join(", ")))
     })
@@ -142,8 +139,7 @@ fn one_of<T: Copy>(known: &[(&str, T)], text: &Located<String>) -> Result<T, Con
 
 impl fmt::Display for Grant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let role = ROLES.iter().find(|(_, role)| *role == self.role).map_or("", |(name, _)| name);
-        write!(f, "{}={}: {role}", self.claim, self.value)?;
+        write!(f, "{}={}: {}", self.claim, self.value, self.role)?;
         self.allow.iter().try_for_each(|right| write!(f, ", {right}"))?;
         match &self.binding {
             Binding::Unbound => Ok(()),

@@ -1,7 +1,7 @@
 //! The `[oidc]` table, and the rights that its rules grant.
 
+use chronik_acl::{Right, Role};
 use chronik_sasl::oauthbearer::Claims;
-use chronik_util::{Right, Role};
 use serde_json::{Map, Value, json};
 
 use super::*;

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use strum::IntoEnumIterator;
 
 /// The origin of a value that a node has from the cluster.
 pub(super) const INHERITED: &str = "cluster policy";
@@ -21,7 +22,7 @@ const WEEK_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 pub const USUAL_REPLICATION_FACTOR: i16 = 3;
 
 /// A cluster-wide setting.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::EnumIter)]
 #[serde(rename_all = "snake_case")]
 pub enum Setting {
     /// Whether ACLs are enforced.
@@ -156,22 +157,6 @@ pub struct InForce {
 }
 
 impl Setting {
-    /// All cluster-wide settings.
-    pub const ALL: [Self; 12] = [
-        Self::AclEnabled,
-        Self::SuperUsers,
-        Self::AllowEveryone,
-        Self::RequiredLogins,
-        Self::AutoJoin,
-        Self::RetentionMs,
-        Self::RetentionBytes,
-        Self::OffsetsRetention,
-        Self::ReplicationFactor,
-        Self::MinInsyncReplicas,
-        Self::ObjectStore,
-        Self::KeepDeleted,
-    ];
-
     /// Its name in messages and in `chronikctl config`.
     pub fn name(self) -> &'static str {
         match self {
@@ -203,7 +188,7 @@ impl Setting {
 
     /// Finds a setting by its [name](Self::name).
     pub fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|setting| setting.name() == name)
+        Self::iter().find(|setting| setting.name() == name)
     }
 
     /// Whether `chronikctl config set` can change it. Security is excluded, because the role `operator` may run that

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use strum::IntoEnumIterator;
+
 use super::{AdminPort, INHERITED, InForce, Logins, Report, Setting, Store, StoreAccess, Value};
 use crate::declaration;
 use crate::layer::{Located, Origin};
@@ -44,7 +46,7 @@ impl NodeConfig {
         };
         let listeners = self.kafka_listeners();
         Report {
-            values: Setting::ALL.into_iter().filter_map(own).collect(),
+            values: Setting::iter().filter_map(own).collect(),
             has_login: listeners.iter().any(KafkaListener::requires_login),
             meets: listeners.iter().map(KafkaListener::meets).min().unwrap_or_default(),
             store_access: self.origins.store_settings.access(),
@@ -113,7 +115,7 @@ impl NodeConfig {
         let is_growing = matches!(self.formation, Formation::Seeds(_));
         let policy = InForce { nodes: if is_growing { usize::MAX } else { policy.nodes }, ..policy.clone() };
         self.origins.required_logins = policy.logins();
-        for setting in Setting::ALL {
+        for setting in Setting::iter() {
             if matches!(setting, Setting::RequiredLogins | Setting::ObjectStore) {
                 continue;
             }

@@ -1,5 +1,7 @@
 //! Every setting is declared either local or cluster-wide, and a node without a cluster-wide one inherits it.
 
+use strum::IntoEnumIterator;
+
 use super::*;
 use crate::NodeConfig;
 use crate::reference::{configured, names, origin};
@@ -78,7 +80,7 @@ fn values(config: &NodeConfig) -> Vec<(String, Option<String>)> {
 
 #[test]
 fn every_setting_is_either_local_or_cluster_wide() {
-    let cluster_wide = Setting::ALL.into_iter().flat_map(Setting::keys).copied();
+    let cluster_wide = Setting::iter().flat_map(Setting::keys).copied();
     let mut declared: Vec<_> = LOCAL.split_whitespace().chain(cluster_wide).collect();
     declared.sort_unstable();
     assert_eq!(declared, names(), "add a new setting to LOCAL or to Setting");
@@ -88,7 +90,7 @@ fn every_setting_is_either_local_or_cluster_wide() {
 fn a_node_without_a_cluster_wide_setting_inherits_it_or_is_rejected() {
     let plain = node("");
     assert_eq!(plain.policy_report().values.into_keys().collect::<Vec<_>>(), [Setting::RequiredLogins]);
-    for setting in Setting::ALL {
+    for setting in Setting::iter() {
         let (member, policy) = (node(&example(setting)), policy_of(&example(setting)));
         assert_ne!(member.policy_value(setting), plain.policy_value(setting), "{setting:?}");
         let admitted = policy.admit(&plain.policy_report());
@@ -108,15 +110,14 @@ fn a_node_without_a_cluster_wide_setting_inherits_it_or_is_rejected() {
 #[test]
 fn the_defaults_are_those_of_a_node() {
     let plain = node(STORE);
-    for setting in Setting::ALL.into_iter().filter(|setting| setting.default().is_some()) {
+    for setting in Setting::iter().filter(|setting| setting.default().is_some()) {
         assert_eq!(setting.default(), plain.policy_value(setting), "{setting:?}");
     }
 }
 
 #[test]
 fn a_value_that_is_not_in_force_gives_way_to_the_default() {
-    for setting in
-        Setting::ALL.into_iter().filter(|it| ![Setting::RequiredLogins, Setting::ObjectStore].contains(it))
+    for setting in Setting::iter().filter(|it| ![Setting::RequiredLogins, Setting::ObjectStore].contains(it))
     {
         let config = node(&example(setting)).with_policy(&policy_of(""));
         assert_eq!(config.policy_value(setting), node(STORE).policy_value(setting), "{setting:?}");

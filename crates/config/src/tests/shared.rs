@@ -104,11 +104,11 @@ fn ports_listen_in_the_family_of_their_advertised_address() {
 }
 
 #[test]
-fn a_utf_16_file_is_rejected_by_its_encoding() {
+fn a_malformed_file_is_rejected_by_its_encoding() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&file, b"\xff\xfea\0").unwrap();
+    std::fs::write(&file, b"\xff\xfea").unwrap();
     let error = loaded(&[("CHRONIK_CONFIG", file.path().to_str().unwrap())], &[]).unwrap_err();
-    assert!(error.ends_with("the file is UTF-16 text; save it as UTF-8"), "{error}");
+    assert!(error.ends_with("the file is not UTF-16LE text; save it as UTF-8"), "{error}");
 }
 
 #[test]

@@ -15,7 +15,8 @@ use crate::KnownTopic;
 const MAX_PASSES: usize = 16;
 
 /// An assignor, by Kafka's name.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Assignor {
     /// Gives all members the same number of partitions as far as their subscriptions allow, and moves few.
     #[default]
@@ -42,15 +43,12 @@ struct Pool {
 impl Assignor {
     /// Returns the assignor with this name.
     pub fn named(name: &str) -> Option<Self> {
-        [Self::Uniform, Self::Range].into_iter().find(|assignor| assignor.name() == name)
+        name.parse().ok()
     }
 
     /// The name that clients use.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Uniform => "uniform",
-            Self::Range => "range",
-        }
+        self.into()
     }
 
     /// Returns the partitions of each member, in the order of `previous`, which has their last targets.

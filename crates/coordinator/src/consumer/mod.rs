@@ -76,7 +76,7 @@ pub struct Environment<'a> {
 }
 
 /// The state of a group, as in Kafka.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 pub enum State {
     /// The group has no members.
     Empty,
@@ -91,12 +91,7 @@ pub enum State {
 impl State {
     /// The name that clients see.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Empty => "Empty",
-            Self::Assigning => "Assigning",
-            Self::Reconciling => "Reconciling",
-            Self::Stable => "Stable",
-        }
+        self.into()
     }
 }
 

@@ -72,7 +72,7 @@ const GROUP: usize = 500;
 const PENDING_JOIN: usize = 200;
 
 /// The state of a group, as in Kafka.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
 pub enum State {
     /// The group has no members. It may have committed offsets.
     Empty,
@@ -89,13 +89,7 @@ pub enum State {
 impl State {
     /// The name that clients see.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Empty => "Empty",
-            Self::PreparingRebalance => "PreparingRebalance",
-            Self::CompletingRebalance => "CompletingRebalance",
-            Self::Stable => "Stable",
-            Self::Dead => "Dead",
-        }
+        self.into()
     }
 }
 

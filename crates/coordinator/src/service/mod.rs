@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
-use chronik_util::limits::{self, Usage};
+use chronik_limits::{self as limits, Usage};
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::{Request, StrBytes};
 use parking_lot::Mutex;

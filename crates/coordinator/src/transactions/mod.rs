@@ -26,8 +26,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use chronik_limits::{self as limits, Usage};
 use chronik_log::{NewMarker, Outcome, ProducerEpoch};
-use chronik_util::limits::{self, Usage};
 use chronik_util::now_ms;
 use kafka_protocol::ResponseError;
 use parking_lot::Mutex;

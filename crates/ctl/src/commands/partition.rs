@@ -74,7 +74,8 @@ pub struct ListArgs {
 }
 
 /// A state of a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum State {
     /// All replicas are in sync
     #[value(alias = "in-sync")]
@@ -91,36 +92,14 @@ pub enum State {
     Leaderless,
 }
 
-impl State {
-    fn on_the_wire(self) -> &'static str {
-        match self {
-            Self::Healthy => "healthy",
-            Self::Moving => "moving",
-            Self::UnderReplicated => "under_replicated",
-            Self::UnderMinIsr => "under_min_isr",
-            Self::Leaderless => "leaderless",
-        }
-    }
-}
-
 /// The order of a list of partitions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Sort {
     Name,
     Lag,
     Bytes,
     Rate,
-}
-
-impl Sort {
-    fn on_the_wire(self) -> &'static str {
-        match self {
-            Self::Name => "name",
-            Self::Lag => "lag",
-            Self::Bytes => "bytes",
-            Self::Rate => "rate",
-        }
-    }
 }
 
 /// A partition on the command line: `orders-3`, or `orders 3`.
@@ -219,13 +198,13 @@ impl ListArgs {
 
     fn query(&self) -> Vec<(&'static str, String)> {
         let sort = self.sort.unwrap_or(if self.begins_with_worst() { Sort::Lag } else { Sort::Name });
-        let states: Vec<_> = self.state.iter().map(|state| state.on_the_wire()).collect();
+        let states: Vec<&str> = self.state.iter().map(Into::into).collect();
         [
             ("topic", self.topic.clone()),
             ("node", self.node.map(|id| id.to_string())),
             ("leader", self.leader.map(|id| id.to_string())),
             ("state", (!states.is_empty()).then(|| states.join(","))),
-            ("sort", Some(sort.on_the_wire().to_owned())),
+            ("sort", Some(<&str>::from(sort).to_owned())),
             ("limit", Some(self.limit.to_string())),
         ]
         .into_iter()

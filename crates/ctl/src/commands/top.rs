@@ -13,6 +13,7 @@ use chronik_config::Environment;
 use chronik_tui::{Theme, TopError, TopOptions, View};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use strum::IntoEnumIterator;
 
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::Risk;
@@ -80,7 +81,7 @@ fn manual() -> String {
 }
 
 fn view() -> impl TypedValueParser<Value = View> {
-    PossibleValuesParser::new(View::ALL.map(View::name))
+    PossibleValuesParser::new(View::iter().map(View::name))
         .try_map(|name| View::named(&name.to_ascii_lowercase()).ok_or("there is no such view"))
 }
 

@@ -11,8 +11,9 @@ use chronik_acl::{
     operations_on,
 };
 use chronik_admin_types::v1::QuotaEntity;
+use chronik_config::validate_topic_name;
+use chronik_util::CommandLine;
 use chronik_util::screen::visible;
-use chronik_util::{CommandLine, validate_topic_name};
 
 use super::call::Call;
 

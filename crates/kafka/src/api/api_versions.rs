@@ -9,7 +9,7 @@
 //!
 //! Must never: send a finalized epoch of -1. librdkafka before 2.2 misreads the rest of the response after it.
 
-use chronik_util::DEFAULT_LISTENER;
+use chronik_config::DEFAULT_LISTENER;
 use kafka_protocol::{
     error::ResponseError,
     messages::{

@@ -1,7 +1,7 @@
 //! `CreateTopics`: checks each topic, and has the node create those that are valid.
 
 use chronik_acl::Operation;
-use chronik_util::validate_topic_name;
+use chronik_config::validate_topic_name;
 use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,

@@ -1,6 +1,6 @@
 //! `DescribeTopicPartitions` (KIP-966): topics page by page, for describing very large clusters.
 
-use chronik_util::validate_topic_name;
+use chronik_config::validate_topic_name;
 use std::{collections::BTreeSet, sync::Arc};
 
 use chronik_acl::{Operation, ResourceType};

@@ -3,7 +3,7 @@
 //!
 //! A client that may not describe a topic does not learn whether it exists.
 
-use chronik_util::validate_topic_name;
+use chronik_config::validate_topic_name;
 use std::{collections::HashMap, sync::Arc};
 
 use chronik_acl::Operation;

@@ -5,7 +5,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use chronik_acl::{Operation, ResourceType};
-use chronik_util::validate_topic_name;
+use chronik_config::validate_topic_name;
 use chronik_vitals::{GroupActivity, MAX_TEXT, StreamsStatus, prefix};
 use futures::FutureExt;
 use kafka_protocol::{

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_util::validate_topic_name;
+use chronik_config::validate_topic_name;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 

@@ -1,6 +1,6 @@
 //! Reading and altering the configurations of topics, brokers and groups.
 
-pub use chronik_util::ConfigSource;
+pub use chronik_config::ConfigSource;
 use std::collections::BTreeMap;
 
 use kafka_protocol::error::ResponseError;

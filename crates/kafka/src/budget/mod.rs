@@ -19,7 +19,8 @@ use std::{
     thread::available_parallelism,
 };
 
-use chronik_util::{limits::LastRejection, unauthenticated::network};
+use chronik_limits::LastRejection;
+use chronik_util::unauthenticated::network;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 

@@ -2,7 +2,7 @@
 
 use std::{pin::pin, sync::Weak, time::Duration};
 
-use chronik_util::limits::{self, LastRejection, Limit, Usage};
+use chronik_limits::{self as limits, LastRejection, Limit, Usage};
 
 use super::{Budget, pool::BudgetPool};
 

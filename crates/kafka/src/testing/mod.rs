@@ -21,7 +21,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use chronik_util::DEFAULT_LISTENER;
+use chronik_config::DEFAULT_LISTENER;
 use kafka_protocol::messages::ApiKey;
 use tokio_util::sync::CancellationToken;
 

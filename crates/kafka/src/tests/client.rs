@@ -3,13 +3,13 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
+use chronik_config::DEFAULT_LISTENER;
 use chronik_config::TrustedProxies;
 use chronik_sasl::Mechanism;
 use chronik_tls::{
     Tls,
     testing::{Authority, TlsStream},
 };
-use chronik_util::DEFAULT_LISTENER;
 use kafka_protocol::{
     messages::{RequestHeader, ResponseHeader},
     protocol::{Decodable, Encodable, HeaderVersion, Request},

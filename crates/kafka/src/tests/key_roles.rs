@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use chronik_util::{
+use chronik_acl::{
     Right::{self, ReadRecords, WriteRecords},
     Role::{self, Admin, Operator, Read},
 };

@@ -90,8 +90,9 @@ fn read_text(path: &Path) -> std::io::Result<String> {
     if !metadata.is_file() || metadata.len() > MAX_FILE_BYTES {
         return Err(std::io::Error::other("expected a regular file of at most 1 MiB"));
     }
-    let text = std::io::read_to_string(File::open(path)?.take(MAX_FILE_BYTES))?;
-    Ok(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).to_owned())
+    let mut bytes = Vec::new();
+    File::open(path)?.take(MAX_FILE_BYTES).read_to_end(&mut bytes)?;
+    Ok(text_file::decode(&bytes).well_formed()?.trim_end_matches(['\r', '\n']).to_owned())
 }
 
 /// `is_public`: whether all users can read the file.

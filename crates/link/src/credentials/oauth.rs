@@ -1,21 +1,25 @@
 //! Access tokens by OAuth's client credentials grant (RFC 6749, section 4.4).
 //!
+//! The `oauth2` crate does not fit: it always URL-encodes the secret, which Kafka does not, and it rejects responses
+//! without a `token_type`.
+//!
 //! Must never: follow a redirect, send the secret unencrypted to another host, or quote a response in an error.
 
-use std::error::Error;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
+use chronik_http::{ReadError, Route, root_cause};
+use chronik_util::is_local_host;
 use percent_encoding::utf8_percent_encode;
+use reqwest::StatusCode;
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
-use reqwest::{Client, StatusCode, redirect};
 use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
-use url::{Host, Url, form_urlencoded};
+use url::{Url, form_urlencoded};
 
 use super::msk::RESERVED;
 
@@ -57,36 +61,28 @@ pub(super) struct OAuthClient {
 
 /// Parses the URL of a token endpoint.
 pub(super) fn endpoint(text: &str) -> Result<Url, &'static str> {
-    let is_private = |url: &Url| url.scheme() == "https" || (url.scheme() == "http" && is_loopback(url));
+    let is_private = |url: &Url| {
+        url.scheme() == "https" || (url.scheme() == "http" && url.host_str().is_some_and(is_local_host))
+    };
     text.parse().ok().filter(is_private).ok_or("token_url must be an https URL, or an http URL of localhost")
-}
-
-fn is_loopback(url: &Url) -> bool {
-    url.host().is_some_and(|host| match host {
-        Host::Domain(name) => name == "localhost",
-        Host::Ipv4(address) => address.is_loopback(),
-        Host::Ipv6(address) => address.is_loopback(),
-    })
 }
 
 impl OAuthClient {
     /// Requests a token.
     pub(super) async fn request(&self) -> Grant {
         let failed = |error: reqwest::Error| {
-            let error = error.without_url();
-            let causes = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
-            format!("the request to the token endpoint failed: {}", causes.last().unwrap_or(&error))
+            format!("the request to the token endpoint failed: {}", root_cause(&error.without_url()))
         };
         let request = self.build(self.tls()?).map_err(failed)?;
-        let mut response = request.send().await.map_err(failed)?;
-        let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            body.extend_from_slice(&chunk);
-            if body.len() > MAX_RESPONSE_BYTES {
-                return Err(format!("the token endpoint returned more than {MAX_RESPONSE_BYTES} bytes"));
+        let response = request.send().await.map_err(failed)?;
+        let status = response.status();
+        match chronik_http::read_body(response, MAX_RESPONSE_BYTES).await {
+            Ok(body) => grant(status, &body),
+            Err(ReadError::Connection(error)) => Err(failed(error)),
+            Err(ReadError::TooLarge(max)) => {
+                Err(format!("the token endpoint returned more than {max} bytes"))
             }
         }
-        grant(response.status(), &body)
     }
 
     fn tls(&self) -> Result<ClientConfig, String> {
@@ -98,13 +94,7 @@ impl OAuthClient {
     }
 
     fn build(&self, tls: ClientConfig) -> reqwest::Result<reqwest::RequestBuilder> {
-        let mut client = Client::builder()
-            .timeout(TIMEOUT)
-            .redirect(redirect::Policy::none())
-            .tls_backend_preconfigured(tls);
-        if is_loopback(&self.endpoint) {
-            client = client.no_proxy();
-        }
+        let client = chronik_http::client(tls, Route::to(&self.endpoint)).timeout(TIMEOUT);
         let form = form_urlencoded::Serializer::new(String::new())
             .append_pair("grant_type", "client_credentials")
             .extend_pairs(self.scope.iter().map(|scope| ("scope", scope)))
@@ -212,6 +202,15 @@ mod tests {
         assert!(grant(StatusCode::OK, b"<html>").is_err());
         let endless = br#"{"access_token": "t", "expires_in": "18446744073709551615"}"#;
         assert_eq!(grant(StatusCode::OK, endless), Ok(("t".into(), MAX_LIFETIME)));
+    }
+
+    #[test]
+    fn every_name_of_this_machine_is_reached_without_a_proxy() {
+        for text in ["https://idp.localhost/token", "http://idp.localhost/token", "https://localhost./token"]
+        {
+            assert_eq!(Route::to(&endpoint(text).unwrap()), Route::Direct, "{text}");
+        }
+        assert_eq!(Route::to(&endpoint("https://localhost.test/token").unwrap()), Route::Proxied);
     }
 
     #[test]

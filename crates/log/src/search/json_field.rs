@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use chronik_util::JsonField;
+use crate::JsonField;
 use memchr::memmem::Finder;
 use serde::de::{DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Number;

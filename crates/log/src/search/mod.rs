@@ -2,7 +2,7 @@
 
 mod json_field;
 
-use chronik_util::SearchFilter;
+use crate::SearchFilter;
 use memchr::memmem::Finder;
 
 use crate::Record;

@@ -7,6 +7,7 @@ use std::ops::Range;
 
 use bytes::{BufMut, BytesMut};
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 
 use super::range_map::{RangeMap, length};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
@@ -17,7 +18,7 @@ pub(super) const SHORT_LIST: usize = 1_000;
 pub(super) const LONG_LIST: usize = 10_000;
 
 /// Why records were discarded. The numbers are stored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {
     /// A consumer rejected them.
@@ -31,11 +32,8 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// All causes, in the order of their numbers.
-    pub const ALL: [Self; 4] = [Self::Rejected, Self::DeliveryLimit, Self::Skipped, Self::Retention];
-
     pub(super) fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        Ok(Self::ALL[reader.count(Self::ALL.len() - 1)?])
+        Ok(Self::VARIANTS[reader.count(Self::VARIANTS.len() - 1)?])
     }
 }
 
@@ -81,7 +79,7 @@ pub(super) struct DiscardList {
     /// Oldest first.
     pub(super) ranges: VecDeque<Discarded>,
     /// The records that were ever discarded, by cause.
-    pub(super) totals: [u64; Cause::ALL.len()],
+    pub(super) totals: [u64; Cause::VARIANTS.len()],
     /// The records that were dropped from the full list.
     pub(super) unlisted: u64,
     pub(super) is_long: bool,

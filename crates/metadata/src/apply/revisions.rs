@@ -1,6 +1,6 @@
 //! Tracks the values that a command replaces, and restores them by compare-and-set.
 
-use chronik_util::ChangedValue;
+use chronik_config::ChangedValue;
 
 use super::Applied;
 use crate::command::{Command, Outcome};

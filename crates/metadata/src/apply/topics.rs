@@ -276,7 +276,7 @@ impl MetadataImage {
 
     fn check_new_name(&self, name: &str) -> Result<(), MetadataError> {
         let invalid = |reason| MetadataError::InvalidTopicName { name: readable(name), reason };
-        chronik_util::validate_topic_name(name).map_err(invalid)?;
+        chronik_config::validate_topic_name(name).map_err(invalid)?;
         match self.colliding_topic(name) {
             None => Ok(()),
             Some(same) if same.name == name => Err(MetadataError::TopicExists { name: name.to_owned() }),

@@ -275,7 +275,7 @@ fn a_broker_has_further_listeners_until_another_directory_takes_its_slot() {
     };
     image.apply(register(1)).expect("it is started again");
     assert_eq!(advertised(&image, "outside").as_deref(), Some("outside1:9094"));
-    assert_eq!(advertised(&image, chronik_util::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
+    assert_eq!(advertised(&image, chronik_config::DEFAULT_LISTENER).as_deref(), Some("host1:9092"));
     image.apply(register_as(1, 2, Standing::Member)).expect("its disk is replaced");
     assert_eq!(advertised(&image, "outside"), None);
 }

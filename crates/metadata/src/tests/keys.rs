@@ -1,6 +1,6 @@
 //! API keys: which are valid, and what survives in the snapshot.
 
-use chronik_util::Role;
+use chronik_acl::Role;
 
 use super::*;
 

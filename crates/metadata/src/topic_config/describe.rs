@@ -8,7 +8,7 @@ use super::definitions::{
 use super::in_force::is_compacted_topic;
 use super::kinds::{ConfigType, Definition, Effect};
 use crate::image::Topic;
-pub use chronik_util::ConfigSource;
+pub use chronik_config::ConfigSource;
 
 /// The name of a setting, its value, and where it has that.
 pub type Synonym = (&'static str, String, ConfigSource);

@@ -78,7 +78,7 @@ pub struct MetricsSnapshot {
     /// The code and the severity of each current health finding.
     pub findings: Vec<(String, &'static str)>,
     /// The usage of the limits of the node and of the cluster.
-    pub limits: Vec<chronik_util::limits::Usage>,
+    pub limits: Vec<chronik_limits::Usage>,
     /// The background tasks.
     pub tasks: Vec<TaskMetrics>,
     /// The panics since the node started.

@@ -6,6 +6,7 @@ use chronik_admin_types::ErrorCode::{InvalidConfig, PolicyDiffers, RestartRequir
 use chronik_admin_types::v1::{ChangedValue, Hazard};
 use chronik_config::policy::{Risk, Setting, Value};
 use chronik_metadata::{BrokerId, Command, Divergence, MetadataImage};
+use strum::IntoEnumIterator;
 
 use chronik_node::base::errors::{ServiceError, conflict, invalid};
 
@@ -72,7 +73,7 @@ fn differences(
     broker: Option<BrokerId>,
 ) -> Vec<(Setting, Option<Value>, Option<Value>)> {
     let Some((old, new)) = before.policy_of(broker).zip(after.policy_of(broker)) else { return Vec::new() };
-    let values = Setting::ALL.into_iter().map(|setting| (setting, old.value(setting), new.value(setting)));
+    let values = Setting::iter().map(|setting| (setting, old.value(setting), new.value(setting)));
     values.filter(|(_, old, new)| old != new).collect()
 }
 

@@ -1,7 +1,7 @@
-//! Collects the usage of all [limits](chronik_util::limits) from the services that enforce them.
+//! Collects the usage of all [limits](chronik_limits as limits) from the services that enforce them.
 
+use chronik_limits::Usage;
 use chronik_status::LimitReport;
-use chronik_util::limits::Usage;
 
 use super::StatusService;
 

@@ -7,6 +7,7 @@ use chronik_partition::AppendError;
 use chronik_raft::transport::{Class, Lane, PeerAddress};
 use chronik_raft::{Command, ProposeError, Reply, Timing};
 use futures::future::join_all;
+use strum::VariantArray;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::changes::move_to;
@@ -53,7 +54,7 @@ fn connect(cluster: &Cluster, from: i32, to: i32) {
 /// Takes the whole byte budget of the leader's stream to the follower, until the result is dropped.
 async fn congest(leader: &Node, follower: i32) -> Vec<Option<OwnedSemaphorePermit>> {
     let link = leader.peers.link(follower, Class::Bulk).unwrap();
-    futures::future::join_all(Lane::ALL.map(|lane| link.reserve(lane, usize::MAX))).await
+    futures::future::join_all(Lane::VARIANTS.iter().map(|&lane| link.reserve(lane, usize::MAX))).await
 }
 
 #[tokio::test]

@@ -33,7 +33,7 @@ use crate::storage::restored;
 use crate::timing::Timing;
 use crate::transport::{Peers, wire};
 use crate::types::{GroupId, METADATA_GROUP, RaftNodeId};
-use chronik_util::limits::{self, Usage};
+use chronik_limits::{self as limits, Usage};
 use chronik_wal::{CheckpointSource, GroupLog, Wal, WalError};
 
 /// The address space of an instance of openraft, which preallocates queues that it hardly touches.

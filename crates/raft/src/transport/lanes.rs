@@ -9,6 +9,8 @@
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 
+use strum::VariantArray;
+
 use super::wire::envelope::Body;
 use super::wire::{Append, Envelope};
 
@@ -24,7 +26,7 @@ const MAX_MEDIUM_BYTES: usize = 2 * FRAME_BYTES + MAX_SMALL_BYTES;
 
 /// The priority of a message on a bulk stream. All lanes but the first are *paced*: their frames travel in
 /// pieces, and wait for the stream's window.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::VariantArray)]
 pub enum Lane {
     /// Pings, most calls, and small new entries.
     Small,
@@ -37,9 +39,6 @@ pub enum Lane {
 }
 
 impl Lane {
-    /// In the order of their numbers, which are sent between nodes.
-    pub const ALL: [Self; 4] = [Self::Small, Self::Medium, Self::Large, Self::CatchUp];
-
     pub(super) fn of(body: &Body, size: usize) -> Self {
         match body {
             Body::Append(append) => Self::of_append(append, size),
@@ -126,7 +125,7 @@ pub(super) struct Lanes<T> {
     flows: HashMap<Flow, VecDeque<Queued<T>>>,
     /// Empty queues for one message each. Most flows end after one message.
     spare: Vec<VecDeque<Queued<T>>>,
-    states: [LaneState; Lane::ALL.len()],
+    states: [LaneState; Lane::VARIANTS.len()],
     /// The cost of the paced lane that has sent last, before it did.
     cost: u64,
     was_small_last: bool,
@@ -154,7 +153,7 @@ impl<T> Lanes<T> {
 
     /// The paced lane whose turn it is, if any has work.
     pub fn next_paced(&self) -> Option<Lane> {
-        let busy = Lane::ALL[1..].iter().filter(|lane| self.states[**lane as usize].is_busy());
+        let busy = Lane::VARIANTS[1..].iter().filter(|lane| self.states[**lane as usize].is_busy());
         busy.min_by_key(|lane| self.states[**lane as usize].cost).copied()
     }
 
@@ -264,7 +263,7 @@ mod tests {
             let rest = std::iter::repeat_n((7, 0, 0), 500);
             for (serial, (action, group, lane)) in steps.into_iter().chain(rest).enumerate() {
                 if action < 3 {
-                    lanes.push(flow(group as u64), Lane::ALL[lane], FRAME_BYTES / 2, (group, serial));
+                    lanes.push(flow(group as u64), Lane::VARIANTS[lane], FRAME_BYTES / 2, (group, serial));
                     expected[group].push_back(serial);
                 } else if action == 3 {
                     let kept = expected[group].len() - lanes.discard(flow(group as u64)).count();

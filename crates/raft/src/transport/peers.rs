@@ -19,21 +19,13 @@ const CONTROL_BUDGET: usize = 20 * 1024 * 1024;
 const BULK_BUDGET: usize = 60 * 1024 * 1024;
 
 /// The two kinds of streams.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum Class {
     /// Votes, liveness, metadata: the `raft` port.
     Control,
     /// Log entries and forwarded requests: the `wal` port.
     Bulk,
-}
-
-impl fmt::Display for Class {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Class::Control => "control",
-            Class::Bulk => "bulk",
-        })
-    }
 }
 
 /// Where a peer listens.

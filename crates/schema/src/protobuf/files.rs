@@ -146,8 +146,7 @@ impl Loader {
     fn parse(&mut self, path: &Path) -> Result<FileDescriptorProto, String> {
         let bytes = self.read(path)?;
         // protoc accepts comments in other encodings.
-        let text =
-            String::from_utf8_lossy(text_file::content(&bytes).map_err(|error| unreadable(path, &error))?);
+        let text = text_file::decode(&bytes).text;
         parse_text(&text).map_err(|error| {
             let (before, rest) =
                 error.span().and_then(|span| text.split_at_checked(span.start)).unwrap_or_default();

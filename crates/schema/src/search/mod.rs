@@ -10,7 +10,7 @@ mod syntax;
 
 use std::fmt;
 
-use chronik_util::{JsonField, RecordHeader};
+use chronik_log::{JsonField, RecordHeader};
 use serde_json::value::RawValue;
 
 use self::operand::Operand;

@@ -1,7 +1,7 @@
 //! Protobuf schemas from local files.
 
+use chronik_log::RecordHeader;
 use chronik_schema::{Decoder, Field, MessageChoice, ProtoFiles};
-use chronik_util::RecordHeader;
 use prost::Message;
 use prost_reflect::prost_types::FileDescriptorSet;
 
@@ -57,6 +57,7 @@ async fn text_and_descriptor_sets_decode_values_with_and_without_framing() {
     let parsed = |name, text| protox_parse::parse(name, text).unwrap();
     let file = vec![parsed("common/customer.proto", CUSTOMER), parsed("order.proto", ORDER)];
     let set = FileDescriptorSet { file }.encode_to_vec();
+    let utf16: Vec<u8> = format!("\u{feff}{CUSTOMER}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     let latin1 = [b"// gr\xf6\xdfe\n", CUSTOMER.as_bytes()].concat();
     for decoder in [
         shop(&[]),
@@ -66,6 +67,7 @@ async fn text_and_descriptor_sets_decode_values_with_and_without_framing() {
             &[".shop.Order"],
         ),
         load(&[("order.proto", ORDER.as_bytes()), ("common/customer.proto", &latin1)], &[]),
+        load(&[("order.proto", ORDER.as_bytes()), ("common/customer.proto", &utf16)], &[]),
         load(&[("shop.binpb", &set)], &[]),
         load(&[("shop.binpb", &set)], &["shop.Order"]),
     ] {
@@ -123,7 +125,6 @@ async fn deeply_nested_records_are_rejected() {
 #[test]
 fn unusable_files_and_names_are_rejected_with_the_cause() {
     let one = |name, content: &[u8]| load(&[(name, content)], &[]);
-    let utf16: Vec<u8> = CUSTOMER.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let nested = format!("{}{}", "message A {".repeat(50_000), "}".repeat(50_000));
     let twins = b"message A { message N {} } message B { message N {} }";
     let chain: Vec<_> =
@@ -137,7 +138,6 @@ fn unusable_files_and_names_are_rejected_with_the_cause() {
         (one("a.proto", b"message A { optional B b = 1; }"), "'B' is not defined"),
         (one("a.proto", b"import '../b.proto';"), "a.proto:1: an import must be a relative path"),
         (one("a.proto", b"edition = '2023';"), "not editions"),
-        (one("a.proto", &utf16), "save it as UTF-8"),
         (one("a.proto", nested.as_bytes()), "recursion limit"),
         (one("a.proto", &vec![b' '; 17 << 20]), "exceed 16 MiB"),
         (one("a.txt", CUSTOMER.as_bytes()), "is not a descriptor set"),

@@ -45,7 +45,7 @@ pub async fn coordinator(session: &mut Session, group: &str) -> Option<MachineId
 /// The node that coordinates a group or a transactional id.
 pub async fn coordinator_of(session: &mut Session, kind: Coordinated, key: &str) -> Option<MachineId> {
     let (_, endpoint, _) = session.connect(None)?;
-    let listener: Arc<str> = chronik_util::DEFAULT_LISTENER.into();
+    let listener: Arc<str> = chronik_config::DEFAULT_LISTENER.into();
     let keys = vec![key.to_owned()];
     let found = async move |node: chronik_broker::Node| node.find_coordinators(listener, kind, keys).await;
     session.call(&endpoint, found).await?.into_iter().next()?.ok().map(|broker| broker.id)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use chronik_admin_types::v1::Severity;
-use chronik_util::limits::{self, Limit};
+use chronik_limits::{self as limits, Limit};
 
 use super::health::Findings;
 use crate::ClusterSnapshot;

@@ -11,9 +11,10 @@ use chronik_admin_types::v1::{FaultTolerance, Severity, ToleranceBuilder};
 use chronik_metadata::{
     BrokerId, GroupId, METADATA_GROUP, MetadataImage, Partition, Topic, brokers_of, min_insync_among,
 };
+use chronik_planner::Tolerance;
 use chronik_planner::{MAX_METADATA_VOTERS, Move};
 use chronik_raft::liveness::Condition;
-use chronik_util::{CommandLine, Tolerance, majority};
+use chronik_util::{CommandLine, majority};
 
 use super::health::Findings;
 use super::partitions::name;

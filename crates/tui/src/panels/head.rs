@@ -10,6 +10,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
+use strum::{IntoEnumIterator, VariantArray};
 
 use crate::draw::hour::Condition;
 use crate::draw::lines::clock;
@@ -108,7 +109,7 @@ pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'stati
 
 /// Returns the labels of the views. The one that is shown is in brackets.
 fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
-    let count = View::ALL.len()
+    let count = View::VARIANTS.len()
         - usize::from(matches!(labels, Labels::Numbered | Labels::Keys) && shown != View::Users);
     let labels = if labels == Labels::Numbered { Labels::Tight } else { labels };
     let label = |(index, view): (usize, View)| {
@@ -123,7 +124,7 @@ fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
             (_, View::Users) => view.name().to_owned(),
             _ => format!("{key}{blank}{}", view.name()),
         };
-        let follows_shown = index > 0 && View::ALL[index - 1] == shown;
+        let follows_shown = index > 0 && View::VARIANTS[index - 1] == shown;
         let text = match labels {
             Labels::Close | Labels::Selected if view == shown && index > 0 => format!(" [{text}]"),
             _ if view == shown => format!("[{text}]"),
@@ -134,7 +135,7 @@ fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
         };
         (view, text)
     };
-    View::ALL.into_iter().take(count).enumerate().map(label).collect()
+    View::iter().take(count).enumerate().map(label).collect()
 }
 
 /// Returns the view whose label is in this column of the first row.

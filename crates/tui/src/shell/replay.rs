@@ -42,18 +42,16 @@ async fn events(path: &Path) -> Result<Vec<Event>, String> {
 }
 
 /// Reads one event a line. A last line without an end is ignored: it was being written when the recording was cut off.
-fn parse(text: &[u8]) -> Result<Vec<Event>, String> {
-    let text = text_file::content(text).map_err(|error| error.to_string())?;
-    let whole = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
+fn parse(bytes: &[u8]) -> Result<Vec<Event>, String> {
+    // The cut may be within a character.
+    let text = text_file::decode(bytes).text;
+    let whole = text.rfind('\n').map_or(0, |end| end + 1);
     if whole == 0 && !text.is_empty() {
         return Err("it is not a recording of chronikctl top".into());
     }
-    let lines = text[..whole]
-        .split(|byte| *byte == b'\n')
-        .enumerate()
-        .filter(|(_, line)| !line.trim_ascii().is_empty());
+    let lines = text[..whole].lines().enumerate().filter(|(_, line)| !line.trim_ascii().is_empty());
     let event = |(number, line)| {
-        serde_json::from_slice(line).map_err(|error| {
+        serde_json::from_str(line).map_err(|error| {
             format!("line {} is not valid in a recording of chronikctl top: {error}", number + 1)
         })
     };
@@ -89,6 +87,6 @@ mod tests {
     #[test]
     fn a_recording_from_windows_is_read_or_rejected_with_the_cause() {
         assert_eq!(parse("\u{feff}{\"tick\":1}\r\n\r\n".as_bytes()).unwrap(), [Event::Tick(1)]);
-        assert!(parse(b"\xff\xfe{\0\n\0").unwrap_err().contains("UTF-16"));
+        assert!(parse(b"\xff\xfe{\0\n\0").unwrap_err().contains("line 1 is not valid"));
     }
 }

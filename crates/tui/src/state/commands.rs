@@ -1,5 +1,7 @@
 //! What the keys do to the state.
 
+use strum::{IntoEnumIterator, VariantArray};
+
 use super::dialog::{self, DialogOutcome, Wished};
 use super::{Action, Cursor, Dialog, Mode, State};
 use crate::act::Act;
@@ -96,7 +98,7 @@ impl State {
         } else if text.starts_with(|letter: char| letter.is_ascii_digit()) {
             self.go_to_time(text);
         } else {
-            let names = View::ALL.map(View::name).join(", ");
+            let names = View::iter().map(View::name).collect::<Vec<_>>().join(", ");
             self.notice = format!("! unknown view \"{text}\"; use {names}, or quit");
         }
         Vec::new()
@@ -115,8 +117,8 @@ impl State {
             Cmd::Last => self.with_cursor(|cursor, listed| cursor.put(usize::MAX, listed)),
             Cmd::Show(view) => self.show(view),
             Cmd::Views(by) => {
-                let at = View::ALL.iter().position(|view| *view == self.view).unwrap_or(0) as i32;
-                self.show(View::ALL[(at + by).rem_euclid(View::ALL.len() as i32) as usize]);
+                let at = View::VARIANTS.iter().position(|view| *view == self.view).unwrap_or(0) as i32;
+                self.show(View::VARIANTS[(at + by).rem_euclid(View::VARIANTS.len() as i32) as usize]);
             }
             Cmd::Panel => self.next_panel(),
             Cmd::Copy => return self.copy(),

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use strum::IntoEnumIterator;
+
 use super::fixture::types;
 use super::screens::screen;
 use super::streams::dashboard;
@@ -13,7 +15,7 @@ const SIZES: [(u16, u16); 2] = [(80, 24), (160, 48)];
 
 #[test]
 fn the_screens_of_a_large_cluster() {
-    for view in View::ALL.into_iter().filter(|view| *view != View::Operations) {
+    for view in View::iter().filter(|view| *view != View::Operations) {
         let mut state = dashboard(view);
         for (width, height) in SIZES {
             insta::assert_snapshot!(

@@ -46,7 +46,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn no_keys_panic_or_act_without_rw(events in keys(), view in prop::sample::select(&View::ALL[..])) {
+    fn no_keys_panic_or_act_without_rw(events in keys(), view in prop::sample::select(View::VARIANTS)) {
         let mut state = dashboard(view, false);
         let mut terminal = ratatui::Terminal::new(ratatui::backend::TestBackend::new(80, 24)).unwrap();
         let theme = Theme { colour: true, ascii: false };
@@ -62,7 +62,7 @@ proptest! {
     }
 
     #[test]
-    fn armed_keys_act_only_after_a_plan_and_a_moved_focus(events in keys(), view in prop::sample::select(&View::ALL[..])) {
+    fn armed_keys_act_only_after_a_plan_and_a_moved_focus(events in keys(), view in prop::sample::select(View::VARIANTS)) {
         let mut state = dashboard(view, true);
         for event in events {
             let ready = match &state.mode {

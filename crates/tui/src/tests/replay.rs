@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::{Delta, EventKind};
 use proptest::prelude::*;
+use strum::IntoEnumIterator;
 
 use super::fixture::{NOW, happened, partition, snapshot, types};
 use super::reducer::delta;
@@ -190,7 +191,7 @@ fn a_recording_without_news_is_none() {
 
 #[test]
 fn nothing_can_be_changed_in_a_recording() {
-    for view in View::ALL {
+    for view in View::iter() {
         for key in ["t", "m", "d", "x", "c"] {
             let mut state = replay();
             state.on(Event::Key(Key::Char(view.key())));

@@ -3,6 +3,7 @@
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::style::{Color, Modifier};
+use strum::IntoEnumIterator;
 
 use super::fixture::{NOW, dashboard, group, snapshot, types};
 use super::story;
@@ -67,7 +68,7 @@ fn colour_is_the_terminals_own_or_none_and_never_the_only_sign() {
 
 #[test]
 fn ascii_has_no_other_signs() {
-    for view in View::ALL {
+    for view in View::iter() {
         let screen = themed(&dashboard(view, false), 120, 36, Theme { colour: true, ascii: true });
         let foreign = screen.buffer().content.iter().find(|cell| !cell.symbol().is_ascii());
         assert_eq!(foreign, None, "{view:?}");
@@ -173,7 +174,7 @@ fn every_view_at_every_size() {
     {
         let mut state = story::at(View::Overview, moment);
         // This cluster has no clients or users.
-        for view in View::ALL.into_iter().filter(|view| ![View::Clients, View::Users].contains(view)) {
+        for view in View::iter().filter(|view| ![View::Clients, View::Users].contains(view)) {
             types(&mut state, &(view as usize + 1).to_string());
             let sizes = if view == View::Overview { &SIZES[..] } else { &SIZES[1..2] };
             for (width, height) in sizes {

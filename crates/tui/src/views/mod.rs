@@ -23,16 +23,19 @@ use chronik_util::screen::visible;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 use serde::{Deserialize, Serialize};
+use strum::IntoEnumIterator;
 
 use crate::draw::theme::{BAD_CHIP, DIM, INK, WARNING};
 use crate::draw::unit::Unit;
 use crate::state::Data;
 use crate::state::listing::Within;
 
-/// A view.
+/// The views, in the order of their keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
+#[derive(strum::VariantArray, strum::EnumIter, strum::IntoStaticStr)]
 #[expect(missing_docs, reason = "they are called as they are on the screen")]
+#[strum(serialize_all = "snake_case")]
 pub enum View {
     #[default]
     Overview,
@@ -48,20 +51,6 @@ pub enum View {
 }
 
 impl View {
-    /// All views, in the order of their keys.
-    pub const ALL: [Self; 10] = [
-        Self::Overview,
-        Self::Nodes,
-        Self::Partitions,
-        Self::Topics,
-        Self::Groups,
-        Self::Raft,
-        Self::Events,
-        Self::Operations,
-        Self::Clients,
-        Self::Users,
-    ];
-
     /// Returns the key that shows the view.
     pub fn key(self) -> char {
         if self == Self::Users { 'u' } else { char::from(b'1' + self as u8) }
@@ -69,29 +58,17 @@ impl View {
 
     /// Returns the view that a key shows.
     pub fn of_key(key: char) -> Option<Self> {
-        Self::ALL.into_iter().find(|view| view.key() == key)
+        Self::iter().find(|view| view.key() == key)
     }
 
     /// Returns the name of the view, as it is on the screen and in `--view`.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Overview => "overview",
-            Self::Nodes => "nodes",
-            Self::Partitions => "partitions",
-            Self::Topics => "topics",
-            Self::Groups => "groups",
-            Self::Raft => "raft",
-            Self::Events => "events",
-            Self::Operations => "operations",
-            Self::Clients => "clients",
-            Self::Users => "users",
-        }
+        self.into()
     }
 
     /// Returns the view whose name starts with this text, if there is only one.
     pub fn named(text: &str) -> Option<Self> {
-        let mut found =
-            Self::ALL.into_iter().filter(|view| !text.is_empty() && view.name().starts_with(text));
+        let mut found = Self::iter().filter(|view| !text.is_empty() && view.name().starts_with(text));
         found.next().filter(|_| found.next().is_none())
     }
 
@@ -113,7 +90,7 @@ impl View {
 }
 
 /// The panels of the overview in which keys can move the cursor, in the order in which the key `w` goes through them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, strum::EnumIter)]
 pub enum Panel {
     /// What is wrong, and which commands help.
     #[default]
@@ -127,9 +104,6 @@ pub enum Panel {
 }
 
 impl Panel {
-    /// All panels, in the order in which the key `w` goes through them.
-    pub const ALL: [Self; 4] = [Self::ToDo, Self::Map, Self::Behind, Self::Changed];
-
     /// Returns the rows of the panel.
     pub fn rows(self) -> &'static dyn Rows {
         match self {

@@ -12,6 +12,8 @@
 
 use std::time::{Duration, Instant};
 
+use strum::EnumCount;
+
 use super::Activity;
 use super::limit::{Limit, Observation};
 use crate::disk::Traffic;
@@ -124,7 +126,7 @@ pub struct Ledger {
     required: Schedule,
     deferrable: Schedule,
     /// The schedule of each activity at its guaranteed rate.
-    guaranteed: [Schedule; Activity::ALL.len()],
+    guaranteed: [Schedule; Activity::COUNT],
 }
 
 impl Ledger {
@@ -144,7 +146,7 @@ impl Ledger {
             usual_flush_duration: None,
             required: Schedule(now),
             deferrable: Schedule(now),
-            guaranteed: [Schedule(now); Activity::ALL.len()],
+            guaranteed: [Schedule(now); Activity::COUNT],
         }
     }
 

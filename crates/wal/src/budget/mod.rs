@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use strum::{EnumCount, IntoEnumIterator};
 
 pub use self::ledger::DiskSpeed;
 use self::ledger::Ledger;
@@ -16,7 +17,8 @@ use crate::disk::Traffic;
 use crate::{Clock, GroupLog, Wal};
 
 /// The work that uses the disk beside the flushes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumCount, strum::EnumIter, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Activity {
     /// Consumers read records that are not in memory.
     Replay,
@@ -35,28 +37,9 @@ pub enum Activity {
 }
 
 impl Activity {
-    /// All activities.
-    pub const ALL: [Self; 7] = [
-        Self::Replay,
-        Self::Replication,
-        Self::Internal,
-        Self::Compaction,
-        Self::Reclaim,
-        Self::Sorting,
-        Self::Scrub,
-    ];
-
     /// Its name in metrics.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Replay => "replay",
-            Self::Replication => "replication",
-            Self::Internal => "internal",
-            Self::Compaction => "compaction",
-            Self::Reclaim => "reclaim",
-            Self::Sorting => "sorting",
-            Self::Scrub => "scrub",
-        }
+        self.into()
     }
 }
 
@@ -73,7 +56,7 @@ pub struct Cost {
 pub struct Budget {
     clock: Arc<dyn Clock>,
     ledger: Mutex<Ledger>,
-    totals: Mutex<[Cost; Activity::ALL.len()]>,
+    totals: Mutex<[Cost; Activity::COUNT]>,
 }
 
 impl Budget {
@@ -140,6 +123,6 @@ impl Wal {
 
     /// The total cost of each activity since the WAL was opened.
     pub fn disk_costs(&self) -> impl Iterator<Item = (Activity, Cost)> + use<> {
-        Activity::ALL.into_iter().zip(*self.inner.shared.budget.totals.lock())
+        Activity::iter().zip(*self.inner.shared.budget.totals.lock())
     }
 }

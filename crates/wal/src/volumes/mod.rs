@@ -27,7 +27,8 @@ use super::segment::is_segment;
 use super::{DiskSpaceLevel, FileKind, GroupLog, Shared, Wal};
 
 /// The content of a volume.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum VolumeKind {
     /// The WAL files, and the segments unless they have a volume of their own.
     Wal,
@@ -38,15 +39,13 @@ pub enum VolumeKind {
 impl VolumeKind {
     /// Its label in metrics.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Wal => "wal",
-            Self::Segments => "segments",
-        }
+        self.into()
     }
 }
 
 /// Whether a volume works.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum VolumeState {
     /// It can be read and, if it has space, written.
     #[default]
@@ -69,13 +68,7 @@ impl VolumeState {
 
     /// Its label in metrics.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Healthy => "healthy",
-            Self::ReadOnly => "read_only",
-            Self::Stalled => "stalled",
-            Self::Failed => "failed",
-            Self::Unmounted => "unmounted",
-        }
+        self.into()
     }
 }
 

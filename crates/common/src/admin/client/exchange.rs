@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::ProxyLimit;
 use chronik_admin_types::{Health, Problem};
+use chronik_http::ReadError;
 use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
@@ -89,15 +90,11 @@ pub(super) async fn open(url: String, request: RequestBuilder) -> Result<reqwest
     })
 }
 
-async fn read(mut response: reqwest::Response) -> Result<Vec<u8>, String> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(|error| innermost(&error))? {
-        if body.len() + chunk.len() > MAX_RESPONSE_BYTES {
-            return Err(format!("the response is larger than {MAX_RESPONSE_BYTES} bytes"));
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
+async fn read(response: reqwest::Response) -> Result<Vec<u8>, String> {
+    chronik_http::read_body(response, MAX_RESPONSE_BYTES).await.map_err(|error| match error {
+        ReadError::TooLarge(max) => format!("the response is larger than {max} bytes"),
+        ReadError::Connection(_) => error.to_string(),
+    })
 }
 
 fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8]) -> Reply<T> {
@@ -138,17 +135,4 @@ fn gateway_error(url: String, status: StatusCode) -> Attempt {
 fn problem(status: StatusCode, body: &[u8]) -> Option<Box<Problem>> {
     let problem = serde_json::from_slice::<Problem>(body).ok()?;
     Some(Box::new(Problem { status: status.as_u16(), ..problem }))
-}
-
-/// Returns the cause at the bottom of a chain of errors: "Connection rejected" rather than "error sending
-/// request".
-pub(crate) fn innermost(error: &reqwest::Error) -> String {
-    if error.is_timeout() {
-        return "the request timed out".into();
-    }
-    let mut cause: &dyn std::error::Error = error;
-    while let Some(source) = cause.source() {
-        cause = source;
-    }
-    cause.to_string()
 }

@@ -24,9 +24,9 @@ mod url;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use chronik_admin_types::ErrorCode::{KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
+use chronik_admin_types::ErrorCode::{self, KeyUnknown, NoLeader, Starting, TokenKeysUnknown};
+use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{BOUND_HEADER, DESTRUCTIVE_HEADER, Hazards, UNDO_HEADER};
-use chronik_admin_types::{ErrorCode, Problem};
 use chronik_config::ApiKey;
 use reqwest::RequestBuilder;
 use serde::Serialize;
@@ -41,7 +41,6 @@ use self::transport::Transport;
 pub(super) use credential::{Credential, Token};
 pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
-pub(crate) use exchange::innermost;
 pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;
 pub use url::AdminUrl;
@@ -86,9 +85,9 @@ impl AdminClient {
     /// # Errors If a file cannot be used, or if neither the file nor the system names a CA; the
     /// text says which.
     pub fn with_tls(urls: Vec<AdminUrl>, key: Option<ApiKey>, tls: &ClientTls) -> Result<Self, String> {
-        let trust = tls.read(urls.iter().any(AdminUrl::is_tls))?;
+        let tls = tls.read(urls.iter().any(AdminUrl::is_tls))?;
         Ok(Self {
-            transport: Transport::new(&urls, &trust)?,
+            transport: Transport::new(&urls, &tls).map_err(|error| chronik_http::describe(&error))?,
             urls,
             credential: key.map(Credential::Key),
             first: Arc::default(),

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::credential::Secret;
-use super::exchange::{innermost, open};
+use super::exchange::open;
 use super::sse::{Decoder, Frame, LARGEST_EVENT};
 use super::{AdminClient, AdminError, AdminUrl, Attempt, refusal};
 
@@ -180,7 +180,7 @@ impl<T: Understand> Stream<T> {
                     continue;
                 }
                 Ok(Ok(None)) => return Ok((served, lost("the node closed the stream".into()))),
-                Ok(Err(error)) => return Ok((served, lost(innermost(&error)))),
+                Ok(Err(error)) => return Ok((served, lost(chronik_http::describe(&error)))),
                 Err(_) => return Ok((served, lost(format!("no data received for {} s", SILENCE.as_secs())))),
             };
             let frames = match decoder.push(&chunk) {

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use chronik_tls::pem;
-use reqwest::ClientBuilder;
 use rustls::ClientConfig;
 
 /// Certificate files for nodes that use TLS. Plain HTTP needs none.
@@ -17,13 +16,10 @@ pub struct ClientTls {
     pub key_file: Option<PathBuf>,
 }
 
-/// The contents of the files, checked.
-pub(super) struct Trust(ClientConfig);
-
 impl ClientTls {
     /// Reads the files. The system's CAs are looked for only if there is an https address: a machine that has
     /// none can still speak plain HTTP.
-    pub(super) fn read(&self, https: bool) -> Result<Trust, String> {
+    pub(super) fn read(&self, https: bool) -> Result<ClientConfig, String> {
         let roots = match &self.ca_file {
             Some(path) => Some(pem::certificates(path).map_err(|error| error.to_string())?),
             None if https => None,
@@ -39,14 +35,6 @@ impl ClientTls {
                 return Err(format!("{} has no certificate; specify one with --cert-file", key.display()));
             }
         };
-        chronik_tls::https_config(roots, identity)
-            .map(Trust)
-            .map_err(|cause| format!("{cause}; check --ca-file"))
-    }
-}
-
-impl Trust {
-    pub(super) fn apply(&self, builder: ClientBuilder) -> ClientBuilder {
-        builder.tls_backend_preconfigured(self.0.clone())
+        chronik_tls::https_config(roots, identity).map_err(|cause| format!("{cause}; check --ca-file"))
     }
 }

@@ -4,13 +4,14 @@
 
 use std::time::Duration;
 
+use chronik_http::Route;
 use chronik_util::{is_local_host, may_use_proxy};
 use hyper_util::client::proxy::matcher::Matcher;
-use reqwest::{Client, ClientBuilder, Url};
+use reqwest::{Client, Url};
+use rustls::ClientConfig;
 
 use super::AdminUrl;
-use super::exchange::{REQUEST_TIMEOUT, innermost};
-use super::tls::Trust;
+use super::exchange::REQUEST_TIMEOUT;
 
 /// How long a node may take to accept the connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -31,11 +32,11 @@ pub(super) struct Clients {
 
 impl Transport {
     /// Builds only the clients that these addresses need, because each may load the system's CAs.
-    pub(super) fn new(urls: &[AdminUrl], trust: &Trust) -> Result<Self, String> {
+    pub(super) fn new(urls: &[AdminUrl], tls: &ClientConfig) -> reqwest::Result<Self> {
         let has_direct = urls.iter().any(AdminUrl::is_direct);
-        let direct = Clients::new(trust, has_direct)?;
+        let direct = Clients::new(tls, if has_direct { Route::Direct } else { Route::Proxied })?;
         let is_mixed = has_direct && !urls.iter().all(AdminUrl::is_direct);
-        let proxied = if is_mixed { Clients::new(trust, false)? } else { direct.clone() };
+        let proxied = if is_mixed { Clients::new(tls, Route::Proxied)? } else { direct.clone() };
         Ok(Self { direct, proxied })
     }
 
@@ -46,27 +47,16 @@ impl Transport {
 }
 
 impl Clients {
-    fn new(trust: &Trust, is_direct: bool) -> Result<Self, String> {
-        let build = |builder: ClientBuilder| {
-            let builder = if is_direct { builder.no_proxy() } else { builder };
-            trust.apply(builder).build().map_err(|error| innermost(&error))
-        };
-        Ok(Self { requests: build(builder().timeout(REQUEST_TIMEOUT))?, streams: build(builder())? })
+    fn new(tls: &ClientConfig, route: Route) -> reqwest::Result<Self> {
+        let builder = || chronik_http::client(tls.clone(), route).connect_timeout(CONNECT_TIMEOUT);
+        Ok(Self { requests: builder().timeout(REQUEST_TIMEOUT).build()?, streams: builder().build()? })
     }
-}
-
-fn builder() -> ClientBuilder {
-    Client::builder()
-        .connect_timeout(CONNECT_TIMEOUT)
-        // A redirect would carry the key to wherever it points.
-        .redirect(reqwest::redirect::Policy::none())
-        .user_agent(concat!("chronik/", env!("CARGO_PKG_VERSION")))
 }
 
 /// Returns the cause of a request without a response, and the part that a proxy may have in it.
 pub(super) fn failure(error: &reqwest::Error) -> String {
     let note = error.url().and_then(|url| proxy_note(url, &Matcher::from_system()));
-    innermost(error) + &note.unwrap_or_default()
+    chronik_http::describe(error) + &note.unwrap_or_default()
 }
 
 /// Names the proxy that was used or bypassed for another host, without the proxy's own credentials.

@@ -5,16 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
-use chronik_admin_types::ErrorCode::AclDenied;
+use chronik_admin_types::ErrorCode::{self, AclDenied};
+use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_ACLS, LIST_QUOTAS,
     LIST_USERS, TOPIC_CONFIGS, TopicDefinition,
 };
-use chronik_admin_types::{ErrorCode, Problem};
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::units::grouped;
 use futures::{StreamExt, stream};
+use strum::VariantArray;
 
 use super::state::{Section, State, Topic};
 use crate::support::dependants;
@@ -32,7 +33,7 @@ pub(super) async fn read(client: &AdminClient, sections: &[Section]) -> Result<S
 /// Reads every section. A key that is bound to a principal exports its own part of the cluster, so the sections that
 /// it may not read are left out, and their names are returned.
 pub(super) async fn read_all(client: &AdminClient) -> Result<(State, Vec<&'static str>), CommandError> {
-    let (state, forbidden) = read_permitted(client, &Section::ALL).await?;
+    let (state, forbidden) = read_permitted(client, Section::VARIANTS).await?;
     if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != AclDenied) {
         return Err(forbidden_error(&state, &forbidden));
     }

@@ -9,10 +9,12 @@ use chronik_acl::{
     Binding, CLUSTER_NAME, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
 use chronik_admin_types::v1::{QuotaEntity, quota_entity_text};
+use chronik_config::validate_topic_name;
 use chronik_metadata::{ConfigError, check_acl, is_internal, tidy, validate_config};
 use chronik_quota::{Entity, Key, QuotaChange};
-use chronik_util::{nearest, validate_topic_name};
+use chronik_util::nearest;
 use serde::Serialize;
+use strum::IntoEnumIterator;
 
 use super::state::{ENTITY_KEYS, KIND, Limits, Settings, State, Topic};
 use super::syntax::{self, FileError, Format, Node, Value};
@@ -236,9 +238,11 @@ fn acls(list: &Field<'_>) -> Result<BTreeSet<Binding>, FileError> {
 }
 
 fn quotas(list: &Field<'_>) -> Result<BTreeMap<QuotaEntity, Limits>, FileError> {
-    let names = Key::ALL.map(Key::name);
-    let keys: Vec<_> =
-        ENTITY_KEYS.iter().flat_map(|(_, named, default)| [*named, *default]).chain(names).collect();
+    let keys: Vec<_> = ENTITY_KEYS
+        .iter()
+        .flat_map(|(_, named, default)| [*named, *default])
+        .chain(Key::iter().map(Key::name))
+        .collect();
     let (mut quotas, mut seen) = (BTreeMap::new(), Declarations::default());
     for entry in list.items()? {
         let fields = entry.fields(&keys)?;
@@ -256,7 +260,7 @@ fn quotas(list: &Field<'_>) -> Result<BTreeMap<QuotaEntity, Limits>, FileError> 
         }
         let entity = Entity::new(parts).map_err(|error| entry.error(error))?;
         let mut limits = Limits::new();
-        for (name, field) in fields.iter().filter(|(name, _)| names.contains(name)) {
+        for (name, field) in fields.iter().filter(|(name, _)| Key::from_name(name).is_some()) {
             let rate = input::quota_limit(name, field.text()?).map_err(|why| field.error(why))?;
             QuotaChange::new(entity.clone(), name, Some(rate)).map_err(|error| field.error(error))?;
             limits.insert((*name).to_owned(), rate);

@@ -27,6 +27,7 @@ use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
 use chronik_util::screen::{visible, width};
 use clap::{Args, ValueHint};
+use strum::VariantArray;
 
 use self::execute::Sender;
 use self::file::File;
@@ -126,7 +127,7 @@ impl ExportArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client(&self.common)?;
         let is_selected = |section: &Section| self.only.is_empty() || self.only.contains(section);
-        let sections: Vec<_> = Section::ALL.into_iter().filter(is_selected).collect();
+        let sections: Vec<_> = Section::VARIANTS.iter().copied().filter(is_selected).collect();
         let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
         let (mut state, omitted) = if self.only.is_empty() {
             cluster::read_all(&client).await?

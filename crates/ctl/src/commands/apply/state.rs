@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_acl::Binding;
 use chronik_admin_types::v1::QuotaEntity;
 use clap::ValueEnum;
+use strum::VariantArray;
 
 /// The `kind` of `export -o json`, whose output is a valid file too.
 pub(super) const KIND: &str = "DesiredState";
@@ -18,7 +19,8 @@ pub(super) const ENTITY_KEYS: [(&str, &str, &str); 3] = [
 ];
 
 /// A top-level key of a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::VariantArray, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Section {
     Topics,
     Users,
@@ -28,16 +30,8 @@ pub enum Section {
 }
 
 impl Section {
-    pub(super) const ALL: [Self; 5] = [Self::Topics, Self::Users, Self::Acls, Self::Quotas, Self::Groups];
-
     pub(super) fn key(self) -> &'static str {
-        match self {
-            Self::Topics => "topics",
-            Self::Users => "users",
-            Self::Acls => "acls",
-            Self::Quotas => "quotas",
-            Self::Groups => "groups",
-        }
+        self.into()
     }
 }
 
@@ -77,7 +71,7 @@ impl State {
             Section::Quotas => self.quotas.is_some(),
             Section::Groups => self.groups.is_some(),
         };
-        Section::ALL.into_iter().filter(is_managed).collect()
+        Section::VARIANTS.iter().copied().filter(is_managed).collect()
     }
 
     /// Stops managing all other sections.

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 use std::rc::Rc;
 
+use chronik_util::text_file;
 use clap::ValueEnum;
 use granit_parser::{Event, Parser, ScalarStyle};
 use toml::Spanned;
@@ -76,14 +77,12 @@ pub(super) enum Value {
 
 /// Parses a file, which may begin with a byte order mark.
 pub(super) fn parse(bytes: &[u8], format: Format) -> Result<Node, FileError> {
-    if bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff") {
-        return Err(FileError::at(1, "the file is encoded in UTF-16; save it as UTF-8"));
-    }
-    let text = std::str::from_utf8(bytes).map_err(|error| {
-        FileError::at(Lines::of(bytes).at(error.valid_up_to()), "invalid UTF-8; save the file as UTF-8")
-    })?;
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let lines = Lines::of(text.as_bytes());
+    let decoded = text_file::decode(bytes);
+    let lines = Lines::of(decoded.text.as_bytes());
+    let first_replaced = decoded.text.find(char::REPLACEMENT_CHARACTER).unwrap_or_default();
+    let text =
+        decoded.well_formed().map_err(|error| FileError::at(lines.at(first_replaced), error.to_string()))?;
+    let text = text.as_ref();
     // YAML's parser may take a NUL for the end of the input, and --prune would delete what follows it.
     if let Some(offset) = text.find('\0') {
         return Err(FileError::at(lines.at(offset), "the file contains a NUL character; remove it"));

@@ -165,7 +165,7 @@ fn errors_name_file_line_and_key() {
     ];
     let mut errors: Vec<_> = yaml.iter().map(|text| error(text, Yaml)).collect();
     errors.extend(toml.iter().map(|text| error(text, Toml)));
-    errors.extend([error(b"\xff\xfeu\0", Yaml), error(b"users:\n- \xfc", Yaml)]);
+    errors.extend([error(b"\xff\xfeu", Yaml), error(b"users:\n- \xfc", Yaml)]);
     insta::assert_snapshot!("errors", errors.join("\n"));
     let value = error("topics:\n- name: a\n  config:\n    retention.ms: soon", Yaml);
     assert!(value.starts_with("f:4: topics[0].config.retention.ms: "), "{value}");

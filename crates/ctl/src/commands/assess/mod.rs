@@ -18,7 +18,6 @@ mod tests;
 mod topics;
 
 use std::fs::File;
-use std::io::BufReader;
 use std::path::PathBuf;
 
 use chronik_admin_types::ErrorCode::{BadAnswer, Refused, Unauthorized, Unreachable};
@@ -110,7 +109,7 @@ impl AssessArgs {
     fn read_request_logs(&self) -> Result<Option<LoggedRequests>, CommandError> {
         let mut requests = LoggedRequests::default();
         for path in &self.request_log {
-            let read = File::open(path).and_then(|file| requests.read(BufReader::new(file)));
+            let read = File::open(path).and_then(|file| requests.read(file));
             read.map_err(|error| {
                 CommandError::Usage(format!("cannot read --request-log {}: {error}", path.display()))
             })?;

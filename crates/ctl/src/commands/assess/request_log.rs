@@ -4,7 +4,7 @@
 //! all requests at level DEBUG.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead, Read};
+use std::io::{self, BufRead, BufReader, Read};
 
 use chronik_kafka::{Unsupported, served_versions};
 use chronik_util::text_file;
@@ -36,8 +36,8 @@ struct Header {
 
 impl LoggedRequests {
     /// Adds the requests of one log. Other lines are ignored.
-    pub fn read(&mut self, mut log: impl BufRead) -> io::Result<()> {
-        text_file::content(log.fill_buf()?)?;
+    pub fn read(&mut self, log: impl Read) -> io::Result<()> {
+        let mut log = BufReader::new(text_file::stream(log));
         let mut line = Vec::new();
         while log.by_ref().take(LINE_START).read_until(b'\n', &mut line)? > 0 {
             if !line.ends_with(b"\n") {
@@ -112,7 +112,10 @@ mod tests {
 
     #[test]
     fn a_log_in_utf_16_is_not_taken_for_one_without_requests() {
-        let error = LoggedRequests::default().read(&b"\xff\xfe[\0"[..]).unwrap_err();
-        assert!(error.to_string().contains("UTF-16"), "{error}");
+        let line = "\u{feff}\"requestHeader\":{\"requestApiKey\":1,\"requestApiVersion\":12}\r\n";
+        let bytes: Vec<_> = line.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let mut logged = LoggedRequests::default();
+        logged.read(&bytes[..]).unwrap();
+        assert_eq!(logged.count, 1);
     }
 }

@@ -4,6 +4,7 @@ use chronik_admin_types::v1::{DISCARDED_RECORDS, DiscardCause, DiscardFilter, Di
 use chronik_common::admin::{AdminClient, AdminError};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use strum::IntoEnumIterator;
 
 use crate::support::input::topic_partition;
 use crate::support::{completion, time};
@@ -67,7 +68,7 @@ pub(super) async fn discarded_records(
 }
 
 fn causes() -> impl TypedValueParser<Value = DiscardCause> {
-    PossibleValuesParser::new(DiscardCause::ALL.iter().map(|cause| cause.name()))
+    PossibleValuesParser::new(DiscardCause::iter().map(DiscardCause::name))
         .try_map(|name| serde_json::from_value::<DiscardCause>(name.to_ascii_lowercase().into()))
 }
 

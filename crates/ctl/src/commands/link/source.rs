@@ -68,10 +68,7 @@ impl SourceArgs {
         {
             pem::pair(certificate, key).map_err(unusable)?;
         }
-        let text = |path: Option<&Path>| {
-            let bytes = path.map(pem::read).transpose().map_err(unusable)?;
-            Ok::<_, CommandError>(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
-        };
+        let text = |path: Option<&Path>| path.map(pem::read_text).transpose().map_err(unusable);
         let tls = LinkTls {
             ca: text(self.source_ca_file.as_deref())?,
             certificate: text(self.source_cert_file.as_deref())?,

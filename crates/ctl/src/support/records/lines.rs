@@ -31,10 +31,11 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
-    pub(crate) fn new(mut input: impl Read + Send + 'static) -> Self {
+    pub(crate) fn new(input: impl Read + Send + 'static) -> Self {
         let (sender, blocks) = mpsc::channel(BLOCKS_AHEAD);
         // The thread is not joined, because a read of standard input cannot be cancelled.
         std::thread::spawn(move || {
+            let mut input = text_file::stream(input);
             let mut buffer = vec![0; BLOCK];
             loop {
                 let block = match input.read(&mut buffer) {
@@ -68,7 +69,7 @@ impl Lines {
             }
             if end.is_some() {
                 self.line.pop_if(|last| *last == b'\r');
-                return self.take_line();
+                return Ok(self.take_line());
             }
             let block = match self.blocks.try_recv() {
                 Err(TryRecvError::Empty) if wait => self.blocks.recv().await,
@@ -78,18 +79,14 @@ impl Lines {
             match block {
                 Some(block) => (self.block, self.position) = (block.map_err(|error| error.to_string())?, 0),
                 None if self.line.is_empty() => return Ok(Next::End),
-                None => return self.take_line(),
+                None => return Ok(self.take_line()),
             }
         }
     }
 
-    fn take_line(&mut self) -> Result<Next, String> {
-        let mut line = std::mem::take(&mut self.line);
-        if self.number == 0 {
-            line = text_file::content(&line).map_err(|error| error.to_string())?.to_vec();
-        }
+    fn take_line(&mut self) -> Next {
         self.number += 1;
-        Ok(Next::Line(line))
+        Next::Line(std::mem::take(&mut self.line))
     }
 }
 

@@ -137,7 +137,7 @@ impl Fake {
             settings,
             admin: Mutex::default(),
             users: Mutex::default(),
-            key: Mutex::new(Some(KeyRights::new(chronik_util::Role::Admin, &[].into()))),
+            key: Mutex::new(Some(KeyRights::new(chronik_acl::Role::Admin, &[].into()))),
             credential_changes: watch::Sender::new(0),
             acls: Mutex::default(),
             audit_counter: Arc::default(),

@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::download;
 use chronik_config::OAuthBearerConfig;
+use chronik_http::download;
 use chronik_sasl::SaslError;
 use chronik_sasl::oauthbearer::{Claims, Holder, KeySet};
 use chronik_status::TokenKeysReport;
@@ -169,7 +169,7 @@ impl Tokens {
 
 async fn read(url: &reqwest::Url) -> Result<Vec<u8>, String> {
     if url.scheme() != "file" {
-        return download(url, TIMEOUT, LARGEST).await;
+        return download(url, TIMEOUT, LARGEST).await.map_err(|error| error.to_string());
     }
     let path = url.to_file_path().map_err(|()| "the URL is not a local file path".to_owned())?;
     let file = tokio::fs::File::open(&path).await.map_err(|error| error.to_string())?;

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use chronik_config::validate_topic_name;
 use chronik_config::{Key, NodeConfig, settings};
 use chronik_coordinator::streams::ASSIGNOR;
 use chronik_kafka::backend::{ConfigKind, ShareOffsetReset};
-use chronik_util::validate_topic_name;
 
 use super::duration;
 

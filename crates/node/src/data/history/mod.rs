@@ -135,7 +135,7 @@ async fn record_early_purges(history: Arc<History>, task: Task) {
         let earlier = std::mem::replace(&mut image, context.metadata.image());
         let is_leader = || context.metadata.leader() == Some(context.id());
         for Topic { name, .. } in image.displaced_since(&earlier).into_iter().filter(|_| is_leader()) {
-            let limit = chronik_util::limits::DELETED_PARTITIONS.name;
+            let limit = chronik_limits::DELETED_PARTITIONS.name;
             recorder.record(Entry::Event(Event {
                 id: recorder.ids().next(),
                 at_ms: now_ms(),

@@ -19,6 +19,7 @@ use std::io;
 use bytes::{Buf, BufMut, Bytes};
 use crc32c::{crc32c, crc32c_append};
 use prost::Message;
+use strum::VariantArray;
 
 use crate::codec::invalid;
 use crate::transport::{Lane, MAX_FRAME_BYTES};
@@ -81,7 +82,7 @@ pub enum Header {
 impl Header {
     pub fn decode(bytes: [u8; PREFIX_BYTES]) -> io::Result<Self> {
         let number = u64::from_be_bytes(bytes) as u32;
-        match (bytes[0], Lane::ALL.get(usize::from(bytes[1]))) {
+        match (bytes[0], Lane::VARIANTS.get(usize::from(bytes[1]))) {
             (PIECE, Some(lane)) => Ok(Self::Piece(*lane, number as usize)),
             (RECEIPT, _) => Ok(Self::Receipt(number)),
             _ => Prefix::decode(bytes).map(Self::Frame),

@@ -20,6 +20,7 @@ use bytes::{BufMut, Bytes};
 use chronik_util::buffers;
 use futures::stream::{BoxStream, Stream, StreamExt};
 use parking_lot::Mutex;
+use strum::VariantArray;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, ReadHalf, WriteHalf};
 use tokio::sync::Notify;
 use tokio::time::{Instant, Interval, MissedTickBehavior};
@@ -110,7 +111,7 @@ struct Reader {
     ticks: Interval,
     turn: Turn,
     /// The incomplete frame of each lane.
-    partial: [Option<(Prefix, Vec<u8>)>; Lane::ALL.len()],
+    partial: [Option<(Prefix, Vec<u8>)>; Lane::VARIANTS.len()],
     feedback: Arc<Feedback>,
 }
 
@@ -218,7 +219,7 @@ pub struct Writer {
     ticks: Interval,
     turn: Turn,
     /// The rest of each lane's frame, and its size.
-    unsent: [(VecDeque<Bytes>, usize); Lane::ALL.len()],
+    unsent: [(VecDeque<Bytes>, usize); Lane::VARIANTS.len()],
     feedback: Arc<Feedback>,
 }
 

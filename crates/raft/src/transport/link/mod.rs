@@ -13,6 +13,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
+use strum::VariantArray;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
@@ -132,7 +133,7 @@ pub struct Link {
     shared: Arc<Mutex<Shared>>,
     meter: Arc<RpcMeter>,
     queue: mpsc::UnboundedSender<Command>,
-    budgets: Arc<[Arc<Semaphore>; Lane::ALL.len()]>,
+    budgets: Arc<[Arc<Semaphore>; Lane::VARIANTS.len()]>,
     budget_bytes: usize,
     closed: CancellationToken,
     /// Closes the link with its last handle.
@@ -157,7 +158,9 @@ impl Link {
             shared: shared.clone(),
             meter: meter.clone(),
             queue,
-            budgets: Arc::new(Lane::ALL.map(|lane| Arc::new(Semaphore::new(lane.budget(budget_bytes))))),
+            budgets: Arc::new(std::array::from_fn(|lane| {
+                Arc::new(Semaphore::new(Lane::VARIANTS[lane].budget(budget_bytes)))
+            })),
             budget_bytes,
             _last: Arc::new(closed.clone().drop_guard()),
             closed: closed.clone(),

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use chronik_broker::Node;
+use chronik_config::DEFAULT_LISTENER;
 use chronik_kafka::Server;
 use chronik_kafka::backend::Coordinated;
-use chronik_util::DEFAULT_LISTENER;
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{RequestHeader, ResponseHeader};
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Request};

@@ -10,9 +10,9 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use chronik_broker::Node;
+use chronik_config::DEFAULT_LISTENER;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::Coordinated;
-use chronik_util::DEFAULT_LISTENER;
 use tokio::time::sleep;
 
 use super::super::session::{Connection, Session};

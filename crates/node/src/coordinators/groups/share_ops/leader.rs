@@ -19,6 +19,7 @@ use chronik_raft::GroupId;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use strum::VariantArray;
 use tokio::time::Instant;
 
 use super::ranges::{self, discard_cause};
@@ -264,8 +265,9 @@ impl ConsumerGroups {
         let count =
             |state| ranges::count(view.in_flight.iter().filter(|it| it.state == state).map(|it| &it.offsets));
         let archiving = count(DeliveryState::Archiving);
-        let totals =
-            Cause::ALL.map(|cause| (discard_cause(cause).name().to_owned(), state.discarded_total(cause)));
+        let totals = Cause::VARIANTS
+            .iter()
+            .map(|&cause| (discard_cause(cause).name().to_owned(), state.discarded_total(cause)));
         let (oldest, others) = view.in_flight.split_at(max_ranges.min(view.in_flight.len()));
         let first_of_window = others.iter().find(|it| it.offsets.contains(&view.window_start));
         let shown: Vec<_> = oldest.iter().chain(first_of_window).map(in_flight).collect();
@@ -278,7 +280,7 @@ impl ConsumerGroups {
             in_flight: shown,
             discarded: ranges::count(state.discarded().map(|range| &range.offsets)),
             last_discarded_ms: state.discarded().map(|range| range.at_ms).max(),
-            discarded_total: totals.into(),
+            discarded_total: totals.collect(),
             dead_letter_error: self.dead_letter_errors.get(id, group).filter(|_| archiving > 0),
             ..SharePartition::default()
         };

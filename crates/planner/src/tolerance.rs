@@ -1,10 +1,5 @@
 //! How many failures a Raft group survives.
 
-/// The smallest majority of this many voters.
-pub fn majority(voters: usize) -> usize {
-    voters / 2 + 1
-}
-
 /// How many racks, or how many nodes, can fail in the worst case. Racks come first in the order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tolerance {
@@ -38,6 +33,8 @@ impl Tolerance {
 
 #[cfg(test)]
 mod tests {
+    use chronik_util::majority;
+
     use super::*;
 
     #[test]

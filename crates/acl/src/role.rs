@@ -1,7 +1,6 @@
 //! The roles and rights of API keys, which the metadata stores and the admin API checks.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -10,6 +9,8 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[schema(as = KeyRole)]
+#[derive(strum::Display, strum::EnumIter)]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// Read-only access.
     Read,
@@ -20,13 +21,29 @@ pub enum Role {
 }
 
 /// A right that the roles `read` and `operator` do not include. The role `admin` includes all of them.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Serialize,
+    Deserialize,
+    ToSchema,
+    strum::Display,
+    strum::EnumIter,
+)]
 pub enum Right {
     /// Read and search the records of all topics except the internal ones.
     #[serde(rename = "records:read")]
+    #[strum(serialize = "records:read")]
     ReadRecords,
     /// Write records to all topics except the internal ones.
     #[serde(rename = "records:write")]
+    #[strum(serialize = "records:write")]
     WriteRecords,
 }
 
@@ -34,14 +51,5 @@ impl Right {
     /// Returns the rights of a key with this role, to which these rights were granted.
     pub fn in_effect(role: Role, granted: &BTreeSet<Self>) -> BTreeSet<Self> {
         if role == Role::Admin { [Self::ReadRecords, Self::WriteRecords].into() } else { granted.clone() }
-    }
-}
-
-impl fmt::Display for Right {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::ReadRecords => "records:read",
-            Self::WriteRecords => "records:write",
-        })
     }
 }

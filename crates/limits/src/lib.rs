@@ -1,7 +1,7 @@
 //! The table of capacities that clients can use up. The metrics, the health findings and the first table of
 //! `docs/reference/limits.md` come from it.
 //!
-//! `UPDATE=1 cargo test -p chronik-util limits` writes that table.
+//! `UPDATE=1 cargo test -p chronik-limits` writes that table.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -159,6 +159,6 @@ mod tests {
         if std::env::var_os("UPDATE").is_some() {
             return std::fs::write(path, format!("{before}{HEAD}{rows}\n\n{after}")).unwrap();
         }
-        assert!(written == rows, "write it with UPDATE=1 cargo test -p chronik-util limits");
+        assert!(written == rows, "write it with UPDATE=1 cargo test -p chronik-limits");
     }
 }
