@@ -276,6 +276,20 @@ fn a_script_confirms_a_change_whose_dependants_are_unknown() {
 }
 
 #[test]
+fn a_route_that_an_older_node_lacks_fails_the_command() {
+    for (command, first_response) in [
+        ("backup verify", r#"{"topics":[]}"#),
+        ("export --only groups", r#"{"members":[]}"#),
+        ("export --only topics", r#"{"members":[]}"#),
+    ] {
+        let node = FakeNode::responding(&[(200, first_response), (404, &problem(404, "not_found"))]);
+        let failed = node.run_ctl(&command.split(' ').collect::<Vec<_>>());
+        let outcome = (failed.status.code(), failed.stdout.len(), node.requests().len());
+        assert_eq!(outcome, (Some(1), 0, 2), "{command}");
+    }
+}
+
+#[test]
 fn an_undo_that_may_not_have_restored_everything_exits_with_10() {
     for (outcome, code) in [("undone", 0), ("unknown", 10), ("partial", 10)] {
         let result = serde_json::json!({

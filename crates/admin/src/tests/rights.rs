@@ -93,7 +93,7 @@ fn declared_resources_agree_with_the_path_and_the_body() {
             match scope {
                 Scope::Path(name) => assert!(in_path(name), "{path} has no parameter {name}"),
                 Scope::Body(name) => assert!(in_body(name), "{path} has no field {name}"),
-                _ => {}
+                Scope::Any => {}
             }
         }
         for name in ["topic", "group", "link", "user"] {

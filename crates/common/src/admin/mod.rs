@@ -8,8 +8,8 @@ mod render;
 mod tests;
 
 pub use client::{
-    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, DashboardItem, EventItem, Query, StreamEvent,
-    Subscription, WatchItem,
+    AdminClient, AdminError, AdminUrl, Attempt, ClientTls, EventItem, Query, StreamEvent, Subscription,
+    WatchItem,
 };
 pub use render::{
     explain_share, explain_stuck, holder, ids, in_flight, names, problems, render_plan, stuck_partition,

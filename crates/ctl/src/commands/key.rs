@@ -299,7 +299,7 @@ impl RevokeArgs {
         }
         let effect = format!("revoke key {} and end its sessions", self.id);
         call.pass(&self.change, &effect, Risk::Destructive)?;
-        let request = RevokeKeyRequest { dry_run: false, reason: self.change.intent.reason };
+        let request = RevokeKeyRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason };
         if self.change.dry_run {
             client.dry_run(&REVOKE_KEY, [&self.id], &request).await?;
             return validated(&self.common, &effect, None);

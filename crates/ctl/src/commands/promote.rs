@@ -54,7 +54,7 @@ impl PromoteArgs {
             without_archive: self.without_archive,
             force: self.force,
             accept_loss: self.accept_loss,
-            dry_run: false,
+            dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {

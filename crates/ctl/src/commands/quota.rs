@@ -184,7 +184,12 @@ impl SetArgs {
         let effect = format!("set the quota for {}", quota_entity_text(&entity));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
-        let request = AlterQuotaRequest { entity, limits, dry_run: false, reason: self.change.intent.reason };
+        let request = AlterQuotaRequest {
+            entity,
+            limits,
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason,
+        };
         let report = if self.change.dry_run {
             client.dry_run(&ALTER_QUOTA, [], &request).await?;
             validated(&self.common, &effect, None)?
@@ -206,7 +211,7 @@ impl DeleteArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let reason = self.change.intent.reason;
         if self.limits.is_empty() {
-            let request = DeleteQuotaRequest { entity, dry_run: false, reason };
+            let request = DeleteQuotaRequest { entity, dry_run: self.change.dry_run, reason };
             if self.change.dry_run {
                 client.dry_run(&DELETE_QUOTA, [], &request).await?;
                 return validated(&self.common, &effect, None);
@@ -220,7 +225,7 @@ impl DeleteArgs {
             ));
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
-        let request = AlterQuotaRequest { entity, limits, dry_run: false, reason };
+        let request = AlterQuotaRequest { entity, limits, dry_run: self.change.dry_run, reason };
         if self.change.dry_run {
             client.dry_run(&ALTER_QUOTA, [], &request).await?;
             return validated(&self.common, &effect, None);

@@ -223,7 +223,7 @@ impl CreateArgs {
         let request = CreateUserRequest {
             name: self.given.name,
             password,
-            dry_run: false,
+            dry_run: self.change.dry_run,
             reason: self.change.intent.reason,
         };
         if self.change.dry_run {
@@ -253,7 +253,7 @@ impl PasswordArgs {
         let request = SetPasswordRequest {
             password,
             keep_old_ms,
-            dry_run: false,
+            dry_run: self.change.dry_run,
             reason: self.change.intent.reason.clone(),
         };
         if self.change.dry_run {
@@ -325,7 +325,8 @@ impl DeleteArgs {
             &DependantsRequest { delete_users: vec![name.clone()], ..DependantsRequest::default() },
         )
         .await;
-        let request = DeleteUserRequest { dry_run: false, reason: self.change.intent.reason.clone() };
+        let request =
+            DeleteUserRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             client.dry_run(&DELETE_USER, [name], &request).await?;
             let mut report = validated(&self.common, &effect, Some(&affected))?;

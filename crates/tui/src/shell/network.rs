@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use chronik_common::admin::{AdminClient, AdminError, DashboardItem, EventItem, StreamEvent, WatchItem};
+use chronik_common::admin::{AdminClient, AdminError, EventItem, StreamEvent, WatchItem};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
 
@@ -22,7 +22,7 @@ pub(super) fn start(client: &AdminClient, sender: &Sender<Event>) -> Vec<JoinHan
 }
 
 async fn watch(client: AdminClient, sender: Sender<Event>) {
-    let mut stream = client.watch_with_day();
+    let mut stream = client.watch();
     let mut rejection = None;
     while let Some(received) = stream.next().await {
         let event = match received {
@@ -45,12 +45,9 @@ async fn watch(client: AdminClient, sender: Sender<Event>) {
                     }
                 }
             }
-            StreamEvent::Item(DashboardItem::Day(past)) => Event::Past(past),
-            StreamEvent::Item(DashboardItem::Watch(item)) => match item {
-                WatchItem::Snapshot(snapshot) => Event::Snapshot(snapshot),
-                WatchItem::Delta(delta) => Event::Delta(delta),
-                WatchItem::Past(past) => Event::Past(past),
-            },
+            StreamEvent::Item(WatchItem::Snapshot(snapshot)) => Event::Snapshot(snapshot),
+            StreamEvent::Item(WatchItem::Delta(delta)) => Event::Delta(delta),
+            StreamEvent::Item(WatchItem::Past(past)) => Event::Past(past),
         };
         if sender.send(event).await.is_err() {
             return;

@@ -41,7 +41,7 @@ use self::transport::Transport;
 pub(super) use credential::{Credential, Token};
 pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
-pub use stream::{DashboardItem, EventItem, StreamEvent, Subscription, WatchItem};
+pub use stream::{EventItem, StreamEvent, Subscription, WatchItem};
 pub use tls::ClientTls;
 pub use url::AdminUrl;
 

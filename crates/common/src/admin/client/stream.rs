@@ -52,17 +52,8 @@ pub enum WatchItem {
     Snapshot(Box<Snapshot>),
     /// What has changed since the last snapshot or delta.
     Delta(Box<Delta>),
-    /// The nodes' recent metric history.
+    /// The nodes' metric history: first the recent one, and then that of the last day, in coarser steps.
     Past(Box<Past>),
-}
-
-/// An item of [`AdminClient::watch_with_day`].
-#[derive(Debug, Clone, PartialEq)]
-pub enum DashboardItem {
-    /// An item that [`AdminClient::watch`] has too.
-    Watch(WatchItem),
-    /// The last day, in coarser steps. It follows [`WatchItem::Past`].
-    Day(Box<Past>),
 }
 
 /// What `GET /admin/v1/events` sends.
@@ -100,11 +91,6 @@ impl AdminClient {
     /// Streams the state of the cluster and then every change of it. When a node is lost, the next one is tried,
     /// without end.
     pub fn watch(&self) -> Subscription<WatchItem> {
-        self.subscribe(&WATCH, None)
-    }
-
-    /// Like [`Self::watch`], with the history of the last day.
-    pub fn watch_with_day(&self) -> Subscription<DashboardItem> {
         self.subscribe(&WATCH, None)
     }
 
@@ -275,17 +261,8 @@ impl Understand for WatchItem {
         match frame.event.as_str() {
             "snapshot" => parse(&frame.data).map(|snapshot| Some(Self::Snapshot(snapshot))),
             "delta" => parse(&frame.data).map(|delta| Some(Self::Delta(delta))),
-            "past" => parse(&frame.data).map(|past| Some(Self::Past(past))),
+            "past" | "day" => parse(&frame.data).map(|past| Some(Self::Past(past))),
             _ => Ok(None),
-        }
-    }
-}
-
-impl Understand for DashboardItem {
-    fn understand(frame: &Frame) -> Result<Option<Self>, String> {
-        match frame.event.as_str() {
-            "day" => parse(&frame.data).map(|day| Some(Self::Day(day))),
-            _ => Ok(WatchItem::understand(frame)?.map(Self::Watch)),
         }
     }
 }

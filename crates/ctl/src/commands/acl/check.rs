@@ -231,7 +231,7 @@ impl Check {
                  records:write; groups and changes need the role operator. Use a user, or another key."
                     .into(),
             ],
-            _ => vec!["The node names a reason that this version does not know.".into()],
+            AclReason::Other => vec!["The node names a reason that this version does not know.".into()],
         };
         if !other_hosts.is_empty() {
             let opposite = if *allowed { "denied" } else { "allowed" };

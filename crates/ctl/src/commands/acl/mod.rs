@@ -204,7 +204,11 @@ impl CreateArgs {
             &DependantsRequest { create_acls: acls.clone(), ..DependantsRequest::default() },
         )
         .await;
-        let request = CreateAclsRequest { acls, dry_run: false, reason: self.change.intent.reason.clone() };
+        let request = CreateAclsRequest {
+            acls,
+            dry_run: self.change.dry_run,
+            reason: self.change.intent.reason.clone(),
+        };
         if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.intent.yes {
             // The cause of a failed lookup, such as a wrong key, may fail the change too. `--yes` is then no remedy.
             client.dry_run(&CREATE_ACLS, [], &request).await?;
