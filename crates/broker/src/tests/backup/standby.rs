@@ -274,7 +274,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     let preview = archived.check_promotion(&forced).await.unwrap_err();
     let rejected = archived.clone().promote(forced.clone()).await.unwrap_err();
     assert_eq!(
-        [preview, rejected].map(|it| (it.code.as_str(), it.message == gap[0])),
+        [preview, rejected].map(|it| (it.code, it.message == gap[0])),
         [(ArchiveIncomplete, true), (ArchiveIncomplete, true)]
     );
     archived.check_promotion(&PromoteRequest { accept_loss: true, ..forced.clone() }).await.unwrap();
