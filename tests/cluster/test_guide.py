@@ -237,14 +237,12 @@ def test_every_command_that_is_not_run_exists(tmp_path):
 
 def test_every_finding_has_its_entry():
     """The codes that the API's description promises, those that the broker makes, those that the guide explains."""
-    described = json.loads((DOCS / "openapi.json").read_text())["components"]["schemas"]["Finding"]["properties"]["code"]
-    promised = set(re.findall(r"`(\w+)`", described["description"]))
-    views = REPOSITORY / "crates/status/src/views"
-    files = ("health.rs", "differences.rs", "backup.rs", "transactions.rs", "clients.rs", "read_replicas.rs", "links.rs")
-    files += ("leader_racks.rs", "tasks.rs", "tolerance.rs", "limits.rs", "starting.rs", "clocks.rs", "membership.rs", "policy.rs")
-    source = "".join((views / page).read_text() for page in (*files, "progress.rs", "access.rs", "groups.rs", "automation.rs"))
-    made = set(re.findall(r'\b(?:add\(|add_listed\(|report\(findings,)\s*"(\w+)"', source))
-    made |= set(re.findall(r'"((?:wal|volume|disk|records)_\w+)"', (views / "volumes.rs").read_text()))
+    schemas = json.loads((DOCS / "openapi.json").read_text())["components"]["schemas"]
+    promised = set(re.findall(r"`(\w+)`", schemas["Finding"]["properties"]["code"]["description"]))
+    # The reasons against stopping a node are no findings of health.
+    views = [view for view in (REPOSITORY / "crates/status/src/views").glob("*.rs") if view.stem not in ("stopping", "tests")]
+    variants = re.findall(r"\bFindingCode::(\w+)", "".join(view.read_text().split("#[cfg(test)]")[0] for view in views))
+    made = {re.sub(r"(?<!^)(?=[A-Z])", "_", variant).lower() for variant in variants}
     explained = re.findall(r"^\| `(\w+)` \| (?:critical|warning|info) \|", (DOCS / "diagnosis/troubleshooting.md").read_text(), re.M)
     assert made and made == promised == set(explained) and len(explained) == len(set(explained))
 

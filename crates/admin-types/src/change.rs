@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::decimal;
+use super::v1::Object;
 use chronik_util::HostPort;
 
 /// `POST /admin/add-node`: invites a node that has not started yet.
@@ -211,7 +212,8 @@ impl OperationState {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BlockedOn {
     /// The blocked object, such as a partition.
-    pub object: String,
+    #[schema(value_type = String)]
+    pub object: Object,
     /// Why it is blocked.
     pub reason: String,
 }

@@ -58,7 +58,10 @@ impl Audit {
             None => (AuditEntry::default(), None),
         };
         let reason = reason.cloned().unwrap_or_default();
-        Self(Note::begin(recorder, AuditEntry { action: action.to_owned(), object, dry_run, reason, ..by }))
+        Self(Note::begin(
+            recorder,
+            AuditEntry { action: action.to_owned(), object: object.into(), dry_run, reason, ..by },
+        ))
     }
 
     /// Ends the audit with the result: `ok`, or the code of a problem.
@@ -168,7 +171,7 @@ impl Wanted {
     fn matches(&self, entry: &AuditEntry) -> bool {
         self.since_ms.is_none_or(|since| entry.at_ms >= since)
             && self.until_ms.is_none_or(|until| entry.at_ms <= until)
-            && self.object.as_ref().is_none_or(|object| entry.object.contains(object.as_str()))
+            && self.object.as_ref().is_none_or(|object| entry.object.to_string().contains(object.as_str()))
     }
 }
 

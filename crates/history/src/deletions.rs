@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::v1::{Event, EventKind, ranges};
+use chronik_admin_types::v1::{Event, EventKind, Object, ranges};
 
 use super::recorder::Ids;
 
@@ -53,8 +53,8 @@ impl Deletions {
 fn event(topics: &[(String, String, u64)], at_ms: i64, ids: &Ids) -> Event {
     let total: u64 = topics.iter().map(|(_, _, records)| records).sum();
     let object = match topics {
-        [(topic, _, _)] => format!("topic {topic}"),
-        _ => format!("{} topics", topics.len()),
+        [(topic, _, _)] => Object::Topic(topic.clone()),
+        _ => Object::Other(format!("{} topics", topics.len())),
     };
     let plural = if total == 1 { "" } else { "s" };
     Event {

@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Deref};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards, audit_action};
+use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards, Object, audit_action};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
 
@@ -23,9 +23,34 @@ const BATCH_BYTES: usize = 1 << 20;
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Entry {
     /// Something that happened to the cluster.
-    Event(Event),
+    Event(#[serde(with = "stored_event")] Event),
     /// A requested change, and its result.
     Change(Change),
+}
+
+/// An event as the history stores it: with its detail, which older versions ignore.
+mod stored_event {
+    use chronik_admin_types::v1::Event;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    #[derive(Serialize, Deserialize)]
+    struct Stored<E, D> {
+        #[serde(flatten)]
+        event: E,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        detail: Option<D>,
+    }
+
+    pub(super) fn serialize<S: Serializer>(event: &Event, to: S) -> Result<S::Ok, S::Error> {
+        Stored { event, detail: event.detail.as_ref() }.serialize(to)
+    }
+
+    /// Without a stored detail that this version knows, the event keeps that of its message.
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Event, D::Error> {
+        let Stored::<Event, serde_json::Value> { event, detail } = Stored::deserialize(from)?;
+        let detail = detail.and_then(|json| serde_json::from_value(json).ok()).or(event.detail);
+        Ok(Event { detail, ..event })
+    }
 }
 
 /// A requested change as the history stores it.
@@ -74,7 +99,7 @@ impl Entry {
     }
 
     /// The object that the entry is about, which is also the record's key.
-    pub fn object(&self) -> &str {
+    pub fn object(&self) -> &Object {
         match self {
             Self::Event(event) => &event.object,
             Self::Change(change) => &change.object,
@@ -176,7 +201,9 @@ pub fn sentence(change: &AuditEntry) -> String {
     let phrase = audit_action(&change.action).and_then(|action| action.phrase);
     let done = match (change.action.as_str(), phrase) {
         // Kafka's clients name a partition, and not the transaction.
-        ("transaction.abort", _) if change.object.starts_with("partition ") => "had a transaction aborted",
+        ("transaction.abort", _) if matches!(change.object, Object::Partition(..)) => {
+            "had a transaction aborted"
+        }
         (_, Some(phrase)) => phrase,
         (action, None) => match action.rsplit('.').next().unwrap_or_default() {
             "create" => "created",
@@ -204,7 +231,7 @@ pub fn batch(entries: &[Arc<Entry>], now_ms: i64) -> Option<(Bytes, usize)> {
         value.clear();
         // Strings and numbers can always be written as JSON.
         let _ = serde_json::to_writer(&mut value, entry);
-        builder.push(now_ms, Some(entry.object().as_bytes()), Some(&value));
+        builder.push(now_ms, Some(entry.object().to_string().as_bytes()), Some(&value));
     }
     let count = builder.len();
     Some((builder.finish()?, count))
@@ -252,7 +279,7 @@ mod tests {
     fn change(action: &str, result: &str) -> AuditEntry {
         let values =
             vec![ChangedValue { name: "partitions".into(), old: Some("12".into()), new: Some("24".into()) }];
-        let [object, principal] = ["topic orders", "User:alice"].map(str::to_owned);
+        let (object, principal) = (Object::Topic("orders".into()), "User:alice".to_owned());
         let (action, result) = (action.to_owned(), result.to_owned());
         AuditEntry { id: "1-a-7".into(), action, result, object, principal, values, ..AuditEntry::default() }
     }

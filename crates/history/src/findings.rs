@@ -7,7 +7,9 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{Event, EventKind, FINDING_KIND, Finding, Severity};
+use chronik_admin_types::v1::{
+    Event, EventDetail, EventKind, Finding, FindingCode, FindingEvent, FindingPhase, Object, Severity,
+};
 
 use super::Ids;
 
@@ -28,12 +30,11 @@ const MAX_EPISODES: usize = 500;
 /// The most objects that a message names.
 const MAX_NAMED: usize = 3;
 /// The findings whose beginning and end have other events.
-const COVERED: [&str; 3] = ["node_down", "node_drained", "replicas_differ"];
-/// The object of a finding that concerns neither a node nor a group.
-const CLUSTER: &str = "cluster";
+const COVERED: [FindingCode; 3] =
+    [FindingCode::NodeDown, FindingCode::NodeDrained, FindingCode::ReplicasDiffer];
 
-/// The code of a finding, and its node or group.
-type Key = (String, String);
+/// The code of a finding, and its node or group. Any other finding is about the cluster.
+type Key = (FindingCode, Object);
 
 /// A period in which a finding was present, apart from short gaps.
 #[derive(Debug, Default)]
@@ -75,7 +76,7 @@ impl Episodes {
         // A pause of the process or a step of the clock is no evidence of a lasting finding.
         let elapsed_ms = (now_ms - std::mem::replace(&mut self.now_ms, now_ms)).clamp(0, BEGIN_DELAY_MS / 2);
         let relevant =
-            || findings.iter().filter(|it| it.severity > Severity::Info && !COVERED.contains(&&*it.code));
+            || findings.iter().filter(|it| it.severity > Severity::Info && !COVERED.contains(&it.code));
         let present: BTreeMap<_, _> = relevant().rev().flat_map(subjects).collect();
         self.latest.retain(|key, episode| {
             let may_be_unnamed = |it: &Finding| it.code == key.0 && it.count > it.objects.len() as u64;
@@ -99,7 +100,7 @@ impl Episodes {
                 None => END_DELAY_MS,
             };
             self.latest.remove(&key);
-            if self.latest.len() < MAX_EPISODES || !key.1.starts_with("group ") {
+            if self.latest.len() < MAX_EPISODES || !matches!(key.1, Object::Group(_)) {
                 let episode = Episode {
                     began_ms: now_ms,
                     end_delay_ms,
@@ -116,18 +117,18 @@ impl Episodes {
 /// Splits a finding by node or group, with whether it is critical and a description. Partitions stay together.
 fn subjects(finding: &Finding) -> Vec<(Key, (bool, String))> {
     let Finding { code, message, objects, count, severity, .. } = finding;
-    let subject = |object: &str, detail: &str| {
+    let subject = |object: Object, detail: &str| {
         let description =
             if message.contains(detail) { message.clone() } else { format!("{message} ({detail})") };
-        ((code.clone(), object.to_owned()), (*severity == Severity::Critical, description))
+        ((code.clone(), object), (*severity == Severity::Critical, description))
     };
-    if objects.iter().all(|it| it.starts_with("node ") || it.starts_with("group ")) {
-        return objects.iter().map(|it| subject(it.split(": ").next().unwrap_or(it), it)).collect();
+    if objects.iter().all(|it| matches!(it.object, Object::Node(_) | Object::Group(_))) {
+        return objects.iter().map(|it| subject(it.object.clone(), &it.to_string())).collect();
     }
-    let named = &objects[..objects.len().min(MAX_NAMED)];
+    let named: Vec<_> = objects.iter().take(MAX_NAMED).map(ToString::to_string).collect();
     let others = count.saturating_sub(named.len() as u64);
     let others = if others > 0 { format!(" and {others} more") } else { String::new() };
-    vec![subject(CLUSTER, &(named.join(", ") + &others))]
+    vec![subject(Object::Cluster, &(named.join(", ") + &others))]
 }
 
 #[derive(Debug)]
@@ -145,11 +146,12 @@ impl FindingLog {
     /// Takes recorded events, in any order.
     pub fn extend(&mut self, events: &[Event]) {
         for event in events {
-            let Some((code, phase)) = event.finding() else { continue };
-            let key = (code.to_owned(), event.object.clone());
+            let Some(FindingEvent { code, phase, severity, .. }) = event.finding() else { continue };
+            let key = (code.clone(), event.object.clone());
             if self.0.get(&key).is_none_or(|last| last.at_ms <= event.at_ms) {
-                let is_critical = event.message.split(' ').nth(3) == Some("(critical):");
-                self.0.insert(key, LastEvent { at_ms: event.at_ms, is_open: phase != "ended", is_critical });
+                let (is_open, is_critical) =
+                    (*phase != FindingPhase::Ended, *severity == Some(Severity::Critical));
+                self.0.insert(key, LastEvent { at_ms: event.at_ms, is_open, is_critical });
             }
         }
     }
@@ -164,10 +166,10 @@ impl FindingLog {
             let is_present = episode.absent_since_ms.is_none();
             let (phase, at_ms) = match self.0.get(key) {
                 Some(last) if last.is_open && episode.is_critical && !last.is_critical => {
-                    ("worsened", now_ms)
+                    (FindingPhase::Worsened, now_ms)
                 }
                 Some(last) if last.is_open && now_ms - last.at_ms >= REMINDER_INTERVAL_MS => {
-                    ("continues", now_ms)
+                    (FindingPhase::Continues, now_ms)
                 }
                 Some(last) if last.is_open => continue,
                 // The previous leader has recorded the end of this episode.
@@ -177,28 +179,37 @@ impl FindingLog {
                 {
                     continue;
                 }
-                _ => ("began", episode.began_ms),
+                _ => (FindingPhase::Began, episode.began_ms),
             };
-            let severity = if episode.is_critical { "critical" } else { "warning" };
-            due.push((key, at_ms, format!("{phase} ({severity}): {}", episode.description)));
+            let severity = if episode.is_critical { Severity::Critical } else { Severity::Warning };
+            due.push((key, at_ms, phase, Some(severity), episode.description.clone()));
         }
         for (key, _) in self.0.iter().filter(|(_, last)| last.is_open) {
             let ended_ms = match episodes.latest.get(key) {
                 Some(episode) => episode.ended_ms(now_ms),
                 None => (now_ms - episodes.started_ms >= DETECTION_TIMEOUT_MS).then_some(now_ms),
             };
-            let subject = if key.1 == CLUSTER { "the cluster" } else { &key.1 };
-            due.extend(
-                ended_ms.map(|at_ms| (key, at_ms, format!("ended: no longer reported for {subject}"))),
-            );
+            let Some(at_ms) = ended_ms else { continue };
+            let article = if key.1 == Object::Cluster { "the " } else { "" };
+            due.push((
+                key,
+                at_ms,
+                FindingPhase::Ended,
+                None,
+                format!("no longer reported for {article}{}", key.1),
+            ));
         }
-        let event = |(key, at_ms, text): (&Key, i64, String)| Event {
-            id: ids.next(),
-            at_ms: self.0.get(key).map_or(at_ms, |last| at_ms.max(last.at_ms + 1)),
-            kind: EventKind::Other,
-            object: key.1.clone(),
-            message: format!("{FINDING_KIND} {} {text}", key.0),
-            ..Event::default()
+        let event = |(key, at_ms, phase, severity, text): (&Key, i64, _, _, String)| {
+            let finding = FindingEvent { code: key.0.clone(), phase, severity, is_group_ambiguous: false };
+            Event {
+                id: ids.next(),
+                at_ms: self.0.get(key).map_or(at_ms, |last| at_ms.max(last.at_ms + 1)),
+                kind: EventKind::Other,
+                object: key.1.clone(),
+                message: format!("{finding}: {text}"),
+                detail: Some(EventDetail::Finding(finding)),
+                ..Event::default()
+            }
         };
         let events: Vec<Event> = due.into_iter().map(event).collect();
         self.extend(&events);
@@ -211,10 +222,14 @@ impl FindingLog {
 mod tests {
     use std::ops::Range;
 
+    use chronik_admin_types::v1::Affected;
+    use chronik_admin_types::v1::FindingPhase::{Began, Continues, Ended, Worsened};
+
     use super::*;
+    use crate::Entry;
 
     fn finding(severity: Severity, objects: &[&str]) -> Finding {
-        let (count, objects) = (objects.len() as u64, objects.iter().map(ToString::to_string).collect());
+        let (count, objects) = (objects.len() as u64, objects.iter().map(|&it| it.into()).collect());
         Finding {
             code: "disk_low".into(),
             severity,
@@ -247,8 +262,8 @@ mod tests {
         }
     }
 
-    fn phases(history: &[Event]) -> Vec<(i64, &str)> {
-        history.iter().map(|event| (event.at_ms / 1000, event.finding().unwrap().1)).collect()
+    fn phases(history: &[Event]) -> Vec<(i64, FindingPhase)> {
+        history.iter().map(|event| (event.at_ms / 1000, event.finding().unwrap().phase)).collect()
     }
 
     #[test]
@@ -269,12 +284,30 @@ mod tests {
     }
 
     #[test]
+    fn groups_with_a_colon_in_their_names_are_recorded_under_these_names() {
+        let groups = ["orders: eu", "orders: us"];
+        let objects = groups.map(|group| Affected::group(group).with("t-0")).to_vec();
+        let stuck = Finding { code: FindingCode::StuckGroups, objects, count: 2, ..warning(true).unwrap() };
+        let mut history = Vec::new();
+        run(&mut history, 0..100, 0, |_| Some(stuck.clone()));
+        let objects: Vec<_> = history.iter().map(|event| event.object.clone()).collect();
+        assert_eq!(objects, groups.map(|group| Object::Group(group.into())));
+
+        let entry = Entry::Event(history.remove(0));
+        let mut stored = serde_json::json!(entry);
+        assert_eq!(serde_json::from_value::<Entry>(stored.clone()).unwrap(), entry);
+        stored.as_object_mut().unwrap().remove("detail").unwrap();
+        let of_older_version = serde_json::from_value::<Entry>(stored).unwrap().into_event().unwrap();
+        assert!(of_older_version.finding().unwrap().is_group_ambiguous);
+    }
+
+    #[test]
     fn a_restarted_leader_waits_for_evidence() {
         let mut history = Vec::new();
         run(&mut history, 0..100, 0, |_| warning(true));
         run(&mut history, 100..500, 0, |second| warning(second > 220));
         run(&mut history, 500..900, 0, |_| None);
-        assert_eq!(phases(&history), [(0, "began"), (680, "ended")]);
+        assert_eq!(phases(&history), [(0, Began), (680, Ended)]);
     }
 
     #[test]
@@ -293,7 +326,7 @@ mod tests {
     fn an_outage_without_a_leader_is_recorded_afterwards_with_its_times() {
         let mut history = Vec::new();
         run(&mut history, 0..400, 310, |second| warning((20..300).contains(&second)));
-        assert_eq!(phases(&history), [(20, "began"), (300, "ended")]);
+        assert_eq!(phases(&history), [(20, Began), (300, Ended)]);
     }
 
     #[test]
@@ -303,7 +336,7 @@ mod tests {
         let health = |second| Some(finding(severity(second), &["a-0", "a-1", "a-2", "a-3"]));
         run(&mut history, 0..400, 0, health);
         run(&mut history, 259_000..260_000, 0, health);
-        assert_eq!(phases(&history), [(0, "began"), (50, "worsened"), (259_250, "continues")]);
+        assert_eq!(phases(&history), [(0, Began), (50, Worsened), (259_250, Continues)]);
         assert!(history[0].message.ends_with("(a-0, a-1, a-2 and 1 more)"));
     }
 }

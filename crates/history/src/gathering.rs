@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{Event, EventKind, ranges};
+use chronik_admin_types::v1::{Event, EventKind, Object, ranges};
 use chronik_metadata::BrokerId;
 
 use super::changes::Changes;
@@ -92,9 +92,9 @@ impl Gatherer {
         let mut events = Vec::new();
         for observation in observations {
             match observation {
-                Observation::One { kind, object, message, node } => {
+                Observation::One { kind, object, message, detail } => {
                     let id = self.ids.next();
-                    if let Some(node) = node {
+                    if let (EventKind::NodeUp | EventKind::NodeDown, &Object::Node(node)) = (kind, &object) {
                         let is_up = kind == EventKind::NodeUp;
                         self.passages.insert(node, Passage { is_up, at_ms, id: id.clone() });
                     }
@@ -103,7 +103,7 @@ impl Gatherer {
                         EventKind::OperationFinished => self.operation = None,
                         _ => {}
                     }
-                    events.push(Event { id, at_ms, kind, object, message, ..Event::default() });
+                    events.push(Event { id, at_ms, kind, object, message, detail, ..Event::default() });
                 }
                 Observation::Partition { kind, topic, index, from, was, to } => {
                     let like = self.gather(at_ms, kind, &topic.name, index, &from, &to);
@@ -245,7 +245,7 @@ impl Gathered {
                 at_ms: since_ms,
                 kind: like.kind,
                 message: message(like.kind, &object, &from, &to),
-                object,
+                object: Object::Other(object),
                 partitions: topics.iter().map(|(topic, indexes)| (topic.clone(), ranges(indexes))).collect(),
                 changes: changes.take(like.kind, topics),
                 cause: cause.clone(),
@@ -289,7 +289,7 @@ mod tests {
     }
 
     fn passes(node: BrokerId, kind: EventKind) -> Observation {
-        Observation::One { kind, object: format!("node {node}"), message: String::new(), node: Some(node) }
+        Observation::One { kind, object: Object::Node(node), message: String::new(), detail: None }
     }
 
     fn seen(
@@ -321,9 +321,12 @@ mod tests {
         };
         gatherer.take_in(300, vec![seen(LeaderChanged, &orders, 1, &[2], &[3])]);
         let events = gatherer.settled(1300);
-        let reported: Vec<_> =
-            events.iter().map(|event| (&*event.object, event.cause.as_ref() == Some(&down.id))).collect();
-        assert_eq!(reported, [("orders-2", false), ("orders-0", false), ("orders-1", true)]);
+        let reported: Vec<_> = events
+            .iter()
+            .map(|event| (event.object.to_string(), event.cause.as_ref() == Some(&down.id)))
+            .collect();
+        let expected = [("orders-2", false), ("orders-0", false), ("orders-1", true)];
+        assert_eq!(reported, expected.map(|(object, is_explained)| (object.to_owned(), is_explained)));
     }
 
     #[test]
@@ -382,9 +385,9 @@ mod tests {
         gatherer.take_in(10, vec![seen(IsrExpanded, &orders, 3, &[2], &[1, 2])]);
         gatherer.take_in(20, vec![seen(LeaderChanged, &orders, 3, &[1], &[2])]);
         let events = gatherer.settled(5000);
-        let reported: Vec<_> = events.iter().map(|e| (e.object.as_str(), e.message.as_str())).collect();
+        let reported: Vec<_> = events.iter().map(|e| (e.object.to_string(), e.message.as_str())).collect();
         let expected = ["orders-3: leader node 1 → node 2", "orders-3: node 2 back in sync"];
-        assert_eq!(reported, expected.map(|message| ("orders-3", message)));
+        assert_eq!(reported, expected.map(|message| ("orders-3".to_owned(), message)));
         assert!(events.iter().all(|event| event.cause.as_ref() == Some(&up.id)));
         gatherer.take_in(COMING_MS, vec![seen(LeaderChanged, &orders, 3, &[1], &[2])]);
         assert_eq!(gatherer.settled(2 * COMING_MS)[0].cause, None);

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use chronik_admin_types::v1::{Event, EventKind, GroupEventKind, ranges};
+use chronik_admin_types::v1::{Event, EventDetail, EventKind, GroupEventKind, Object, ranges};
 use chronik_util::units::{count, duration, seconds_between};
 
 use super::recorder::Ids;
@@ -158,7 +158,8 @@ impl GroupEvents {
                 events.push(Event {
                     id: ids.next(),
                     at_ms: now_ms,
-                    object: format!("node {node}"),
+                    object: Object::Node(node),
+                    detail: Some(EventDetail::Group(*kind)),
                     message: format!("{}: node {node} omitted {omitted}; see its log", kind.name()),
                     ..Event::default()
                 });
@@ -236,7 +237,8 @@ impl Pending {
         Event {
             at_ms: self.last_ms,
             kind: EventKind::Other,
-            object: format!("group {group}"),
+            object: Object::Group(group.to_owned()),
+            detail: Some(EventDetail::Group(kind)),
             message: format!("{}: group {group} {text}", kind.name()),
             records: deleted.map(|(topic, (_, offsets))| (topic.clone(), *offsets)).collect(),
             partitions: self.topics.iter().map(|(topic, (all, _))| (topic.clone(), ranges(all))).collect(),
@@ -301,7 +303,10 @@ mod tests {
             ]
         );
         let deleted = &recorded[1];
-        assert_eq!((deleted.group(), deleted.subkind()), (Some("audit"), Some("unread_deleted")));
+        assert_eq!(
+            (&deleted.object, deleted.subkind()),
+            (&Object::Group("audit".into()), Some("unread_deleted"))
+        );
         assert_eq!((deleted.partitions["orders"].as_str(), deleted.records["orders"]), ("2", 59));
         assert_eq!(deleted.kind, EventKind::Other, "version 2.5 reads this kind");
     }
@@ -351,7 +356,7 @@ mod tests {
         events.note_offsets(RecordsSkipped, "billing", range("orders", 0, 0..1), 0);
         let recorded = due(&mut events, 0);
         let [.., skipped, summary] = &*recorded else { panic!("{recorded:?}") };
-        assert_eq!((recorded.len(), skipped.group()), (202, Some("billing")));
+        assert_eq!((recorded.len(), &skipped.object), (202, &Object::Group("billing".into())));
         assert_eq!(summary.message, "member_evicted: node 1 omitted 4,800 further events; see its log");
         events.note_eviction("later", "app", "timed out", REFILL_INTERVAL_MS);
         assert_eq!(due(&mut events, REFILL_INTERVAL_MS).len(), 1);

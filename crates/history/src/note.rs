@@ -110,7 +110,7 @@ impl Note {
         }
         tracing::info!(
             action,
-            ?object,
+            object = ?object.to_string(),
             dry_run,
             ?reason,
             result,
@@ -142,17 +142,22 @@ fn log_field<T: AsRef<str> + std::fmt::Debug>(text: T) -> Option<DebugValue<T>> 
 }
 
 fn shorten(change: &mut AuditEntry) {
-    let AuditEntry { object, reason, values, .. } = change;
-    let values = values.iter_mut().flat_map(|value| [&mut value.old, &mut value.new]).flatten();
-    for text in [object, reason].into_iter().chain(values).filter(|text| text.len() > MAX_TEXT) {
+    let mut object = change.object.to_string();
+    let values = change.values.iter_mut().flat_map(|value| [&mut value.old, &mut value.new]).flatten();
+    for text in
+        [&mut object, &mut change.reason].into_iter().chain(values).filter(|text| text.len() > MAX_TEXT)
+    {
         text.truncate(text.floor_char_boundary(MAX_TEXT));
         text.push('…');
     }
+    change.object = object.into();
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
+
+    use chronik_admin_types::v1::Object;
 
     use super::*;
     use crate::Entry;
@@ -161,10 +166,10 @@ mod tests {
     fn the_values_of_a_change_are_recorded_if_it_was_made() {
         let is_drained = Arc::new(AtomicBool::new(false));
         let seen = is_drained.clone();
-        let look = move |_: &str| Values::of([("drained", seen.load(Ordering::Relaxed).to_string())]);
+        let look = move |_: &Object| Values::of([("drained", seen.load(Ordering::Relaxed).to_string())]);
         let recorder = Arc::new(Recorder::open(1, 7, None, look));
         let drain = |dry_run| {
-            let object = "node 2".to_owned();
+            let object = Object::Node(2);
             Note::begin(Some(recorder.clone()), AuditEntry { object, dry_run, ..AuditEntry::default() })
         };
         let (made, planned, abandoned) = (drain(false), drain(true), drain(false));

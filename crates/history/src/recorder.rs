@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chronik_admin_types::v1::{AuditEntry, Hazards};
+use chronik_admin_types::v1::{AuditEntry, Hazards, Object};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -82,7 +82,7 @@ impl Ids {
 }
 
 /// Returns the present values of an object; see [`values_of`](super::values_of).
-type Look = Box<dyn Fn(&str) -> Values + Send + Sync>;
+type Look = Box<dyn Fn(&Object) -> Values + Send + Sync>;
 
 /// Receives the changes that this node executes, and its events.
 pub struct Recorder {
@@ -113,7 +113,7 @@ impl Recorder {
         node_id: i32,
         life: u32,
         data_dir: Option<&Path>,
-        look: impl Fn(&str) -> Values + Send + Sync + 'static,
+        look: impl Fn(&Object) -> Values + Send + Sync + 'static,
     ) -> Self {
         let path = data_dir.map(|dir| dir.join("unrecorded.jsonl"));
         let waiting = path.as_deref().map(read_back).unwrap_or_default();
@@ -128,7 +128,7 @@ impl Recorder {
     }
 
     /// Returns the present values of an object.
-    pub fn values(&self, object: &str) -> Values {
+    pub fn values(&self, object: &Object) -> Values {
         (self.look)(object)
     }
 
@@ -320,11 +320,11 @@ mod tests {
     }
 
     fn change(object: &str) -> AuditEntry {
-        AuditEntry { object: object.to_owned(), result: "ok".to_owned(), ..AuditEntry::default() }
+        AuditEntry { object: object.into(), result: "ok".to_owned(), ..AuditEntry::default() }
     }
 
     fn objects(recorder: &Recorder) -> Vec<String> {
-        recorder.waiting(usize::MAX).iter().map(|entry| entry.object().to_owned()).collect()
+        recorder.waiting(usize::MAX).iter().map(|entry| entry.object().to_string()).collect()
     }
 
     #[test]

@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use chronik_admin_types::v1::{Event, EventKind, Moment, TimelinePage, numbers, partition_named};
+use chronik_admin_types::v1::{Event, EventKind, Moment, Object, TimelinePage, numbers, partition_named};
 
 use super::entry::{Entry, is_made, is_record_access, sentence};
-
-/// The kinds of objects in a request. A name without a kind may be of any of them.
-const KINDS: [&str; 6] = ["topic", "partition", "node", "group", "user", "key"];
 
 /// Whether an entry can belong to the timeline of an object: it is about the object, or may explain another event, or
 /// has a cause.
@@ -33,7 +30,7 @@ pub fn timeline(object: &str, entries: &[Entry]) -> TimelinePage {
     let causes: HashSet<String> =
         entries.iter().filter(|entry| about.contains(entry.id())).filter_map(cause).collect();
     let is_shown = |entry: &&Entry| {
-        let is_explained = object_kind(object).0 != Some("topic")
+        let is_explained = !matches!(Object::from(object), Object::Topic(_))
             && cause(entry).is_some_and(|cause| about.contains(cause.as_str()));
         about.contains(entry.id()) || causes.contains(entry.id()) || is_explained
     };
@@ -66,50 +63,38 @@ fn moment(entry: &Entry, explains: u64) -> Moment {
     }
 }
 
-/// Splits an object into its kind, if it names one, and its name.
-fn object_kind(object: &str) -> (Option<&'static str>, &str) {
-    let named = object
-        .split_once(' ')
-        .and_then(|(kind, name)| Some((Some(KINDS.into_iter().find(|known| *known == kind)?), name)));
-    named.unwrap_or((None, object))
+/// Whether the kind of an object may be omitted in a request.
+fn has_short_name(object: &Object) -> bool {
+    use Object::{Group, Key, Node, Partition, Topic, User};
+    matches!(object, Topic(_) | Partition(..) | Node(_) | Group(_) | User(_) | Key(_))
 }
 
-fn is_about(object: &str, entry: &Entry) -> bool {
-    let (kind, name) = object_kind(object);
-    let is_called = |candidate: &str| match kind {
-        Some(_) => candidate == object,
-        None => {
-            candidate == name
-                || candidate
-                    .split_once(' ')
-                    .is_some_and(|(kind, candidate)| candidate == name && KINDS.contains(&kind))
-        }
+/// `wanted` is the text of a request. Without a kind, it stands for every object of that name.
+fn is_about(wanted: &str, entry: &Entry) -> bool {
+    let object = Object::from(wanted);
+    let (topic, partition) = match &object {
+        Object::Topic(topic) => (Some(topic.as_str()), None),
+        Object::Partition(topic, index) => (None, Some((topic.as_str(), *index))),
+        named if has_short_name(named) => (None, None),
+        _ => (Some(wanted), partition_named(wanted)),
+    };
+    let is_called = |candidate: &Object| {
+        *candidate == object
+            || !has_short_name(&object) && has_short_name(candidate) && candidate.name() == wanted
     };
     match entry {
         Entry::Event(event) => {
-            let touches = match kind {
-                Some("topic") => event.touches(name, None),
-                None if event.touches(name, None) => true,
-                Some("partition") | None => {
-                    partition_named(name).is_some_and(|(topic, index)| event.touches(topic, Some(index)))
-                }
-                Some(_) => false,
-            };
-            touches || is_called(&event.object)
+            is_called(&event.object)
+                || topic.is_some_and(|topic| event.touches(topic, None))
+                || partition.is_some_and(|(topic, index)| event.touches(topic, Some(index)))
         }
         // A change that was rejected or only planned explains nothing. A change of a topic concerns its
         // partitions too.
-        Entry::Change(change) if is_made(change) && !is_record_access(change) => {
-            let of_topic = || {
-                let (topic, _) = partition_named(name)?;
-                Some(matches!(kind, None | Some("partition")) && change.object == format!("topic {topic}"))
-            };
-            let of_partition = || {
-                let (topic, _) = partition_named(change.object.strip_prefix("partition ")?)?;
-                Some(matches!(kind, None | Some("topic")) && topic == name)
-            };
-            is_called(&change.object) || of_topic() == Some(true) || of_partition() == Some(true)
-        }
+        Entry::Change(change) if is_made(change) && !is_record_access(change) => match &change.object {
+            Object::Topic(changed) if partition.is_some_and(|(topic, _)| topic == changed) => true,
+            Object::Partition(changed, _) if topic == Some(changed.as_str()) => true,
+            changed => is_called(changed),
+        },
         Entry::Change(_) => false,
     }
 }
@@ -161,7 +146,7 @@ mod tests {
             "" => BTreeMap::new(),
             ranges => BTreeMap::from([("orders".to_owned(), ranges.to_owned())]),
         };
-        let (id, object, cause) = (id.to_owned(), object.to_owned(), cause.map(str::to_owned));
+        let (id, object, cause) = (id.to_owned(), object.into(), cause.map(str::to_owned));
         Entry::Event(Event {
             message: id.clone(),
             id,
@@ -175,7 +160,7 @@ mod tests {
     }
 
     fn change(id: &str, at_ms: i64, action: &str, object: &str, result: &str) -> Entry {
-        let [id, action, object, result] = [id, action, object, result].map(str::to_owned);
+        let ([id, action, result], object) = ([id, action, result].map(str::to_owned), object.into());
         Entry::Change(AuditEntry { id, at_ms, action, object, result, ..AuditEntry::default() }.into())
     }
 

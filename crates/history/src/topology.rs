@@ -9,7 +9,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use chronik_admin_types::v1::EventKind;
+use chronik_admin_types::v1::{EventDetail, EventKind, Object};
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, Operation, OperationState, Topic, brokers_of};
 use chronik_raft::liveness::Leadership;
 
@@ -36,11 +36,11 @@ pub enum Observation {
         /// The kind of event.
         kind: EventKind,
         /// The object that changed.
-        object: String,
+        object: Object,
         /// The change in words.
         message: String,
-        /// The node that came or went.
-        node: Option<BrokerId>,
+        /// The facts that refine the kind.
+        detail: Option<EventDetail>,
     },
     /// A change of a partition. Thousands of partitions may change in the same way.
     Partition {
@@ -62,8 +62,8 @@ pub enum Observation {
 /// Groups that have lost their leader, with their last leadership.
 pub type Lost = HashMap<GroupId, Leadership>;
 
-fn observation(kind: EventKind, object: impl Into<String>, message: impl Into<String>) -> Observation {
-    Observation::One { kind, object: object.into(), message: message.into(), node: None }
+fn observation(kind: EventKind, object: Object, message: impl Into<String>) -> Observation {
+    Observation::One { kind, object, message: message.into(), detail: None }
 }
 
 /// Returns what happened between two snapshots. `lost` holds the groups that have lost their leader, from one
@@ -75,7 +75,7 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     operations(before, after, &mut observations);
     for change in after.image.access_changes_since(&before.image) {
         let message = format!("the cluster's policy has changed: {change}");
-        observations.push(observation(EventKind::AccessChanged, "all nodes", message));
+        observations.push(observation(EventKind::AccessChanged, Object::AllNodes, message));
     }
     for topic in changed_topics(before, after) {
         let old = before.image.topic_by_id(&topic.id).filter(|old| !Arc::ptr_eq(old, topic));
@@ -129,26 +129,25 @@ fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut
     for id in new.difference(&old) {
         let joined = after.image.registered(*id);
         let message = format!("node {id} {}", if joined { "has joined" } else { "may join" });
-        observations.push(observation(EventKind::NodeAdded, format!("node {id}"), message));
+        observations.push(observation(EventKind::NodeAdded, Object::Node(*id), message));
     }
     for id in old.difference(&new) {
         observations.push(observation(
             EventKind::NodeRemoved,
-            format!("node {id}"),
+            Object::Node(*id),
             format!("node {id} has left the cluster"),
         ));
     }
     for id in after.image.brokers().keys() {
-        let object = format!("node {id}");
         for is_up in passages(before, after, *id) {
-            let (kind, message) = if is_up {
-                (EventKind::NodeUp, format!("node {id} is up"))
+            let (kind, detail, message) = if is_up {
+                (EventKind::NodeUp, None, format!("node {id} is up"))
             } else if after.stopped.contains(id) {
-                (EventKind::NodeDown, format!("node {id} has stopped"))
+                (EventKind::NodeDown, Some(EventDetail::CleanStop), format!("node {id} has stopped"))
             } else {
-                (EventKind::NodeDown, format!("lost contact with node {id}"))
+                (EventKind::NodeDown, None, format!("lost contact with node {id}"))
             };
-            observations.push(Observation::One { kind, object: object.clone(), message, node: Some(*id) });
+            observations.push(Observation::One { kind, object: Object::Node(*id), message, detail });
         }
     }
     if before.leader != after.leader {
@@ -156,7 +155,11 @@ fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut
             Some(leader) => format!("node {leader} leads the metadata"),
             None => "the metadata group has no leader".to_owned(),
         };
-        observations.push(observation(EventKind::ControllerChanged, "__metadata", message));
+        observations.push(observation(
+            EventKind::ControllerChanged,
+            Object::Other("__metadata".into()),
+            message,
+        ));
     }
 }
 
@@ -171,12 +174,12 @@ fn passages(before: &TopologySnapshot, after: &TopologySnapshot, id: BrokerId) -
 fn operations(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut Vec<Observation>) {
     for operation in after.image.operations() {
         let Operation { id, kind, .. } = operation;
-        let object = format!("operation {id}");
+        let object = Object::Operation(*id);
         let was = before.image.operation(*id);
         if was.is_none() {
             observations.push(observation(
                 EventKind::OperationStarted,
-                &*object,
+                object.clone(),
                 format!("{kind} has started"),
             ));
         }

@@ -6,7 +6,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{ChangedValue, partition_named, quota_entity_text};
+use chronik_admin_types::v1::{ChangedValue, Object, quota_entity_text};
 use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_defaults};
 
 /// The values that are set for an object, by name. An object that does not exist has none.
@@ -57,25 +57,24 @@ impl Values {
     }
 }
 
-/// Returns the values of an object, named as in the audit log: `topic orders`, `node 2`.
-pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) -> Values {
-    let (kind, name) = object.split_once(' ').unwrap_or((object, ""));
-    let values = match kind {
-        "topic" => image.topic(name).map(|topic| values_of_topic(topic.clone(), defaults)),
-        "group" => {
+/// Returns the values of an object.
+pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &Object) -> Values {
+    let values = match object {
+        Object::Topic(name) => image.topic(name).map(|topic| values_of_topic(topic.clone(), defaults)),
+        Object::Group(name) => {
             image.group_configs().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
         }
-        "subscription" => {
+        Object::Subscription(name) => {
             image.client_metrics().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
         }
-        "partition" => partition(image, name),
-        "node" => node(image, name),
-        "all" if name == "nodes" => Some(all_nodes(image, defaults)),
-        "user" => image.users().get(name).map(|credentials| {
+        Object::Partition(topic, index) => partition(image, topic, *index),
+        Object::Node(id) => node(image, *id),
+        Object::AllNodes => Some(all_nodes(image, defaults)),
+        Object::User(name) => image.users().get(name).map(|credentials| {
             let mechanisms = credentials.keys().map(ToString::to_string).collect::<Vec<_>>();
             Values::of([("logs in by", mechanisms.join(" "))])
         }),
-        "key" => image.keys().get(name).map(|key| {
+        Object::Key(id) => image.keys().get(id).map(|key| {
             let mut values =
                 Values::of([("name", key.name.clone()), ("role", format!("{:?}", key.role).to_lowercase())]);
             if !key.allow.is_empty() {
@@ -89,7 +88,9 @@ pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &str) 
     };
     let mut values = values.unwrap_or_default();
     // An object such as `user alice` may have a quota of the same name.
-    values.set.extend(quota(image, object));
+    if matches!(object, Object::User(_) | Object::Quota(_)) {
+        values.set.extend(quota(image, &object.to_string()));
+    }
     values
 }
 
@@ -104,15 +105,14 @@ pub fn values_of_topic(topic: Arc<Topic>, defaults: &TopicDefaults) -> Values {
     values
 }
 
-fn partition(image: &MetadataImage, name: &str) -> Option<Values> {
-    let (topic, index) = partition_named(name)?;
+fn partition(image: &MetadataImage, topic: &str, index: i32) -> Option<Values> {
     let partition = image.topic(topic)?.partitions.get(usize::try_from(index).ok()?)?;
     let nodes: Vec<String> = partition.target().iter().map(|replica| replica.broker.to_string()).collect();
     Some(Values::of([("nodes", nodes.join(" "))]))
 }
 
-fn node(image: &MetadataImage, name: &str) -> Option<Values> {
-    let broker = image.broker(name.parse().ok()?)?;
+fn node(image: &MetadataImage, id: i32) -> Option<Values> {
+    let broker = image.broker(id)?;
     let mut values = Values::of([("drained", broker.drained.to_string())]);
     values.set.extend(image.broker_settings().of(Some(broker.id)).clone());
     Some(values)
@@ -123,10 +123,6 @@ fn all_nodes(image: &MetadataImage, defaults: &TopicDefaults) -> Values {
 }
 
 fn quota(image: &MetadataImage, object: &str) -> BTreeMap<String, String> {
-    // There may be thousands of quotas, and most changes are not about them.
-    if !["user ", "client-id ", "ip ", "default "].iter().any(|kind| object.starts_with(kind)) {
-        return BTreeMap::new();
-    }
     let is_it = |entity: &chronik_quota::Entity| {
         let parts = entity.parts().map(|(kind, name)| (kind.name().to_owned(), name.map(str::to_owned)));
         entity.parts().all(|(_, name)| name.is_none_or(|name| object.contains(name)))
@@ -180,7 +176,7 @@ pub(crate) mod tests {
     };
 
     fn changed_values(before: &MetadataImage, after: &MetadataImage, object: &str) -> Vec<String> {
-        let values = |image| values_of(image, DEFAULTS, object);
+        let values = |image| values_of(image, DEFAULTS, &object.into());
         values(before).changed_to(&values(after)).iter().map(ToString::to_string).collect()
     }
 

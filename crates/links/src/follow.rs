@@ -322,7 +322,11 @@ impl Links {
         let (principal, reason) = ("link".to_owned(), format!("copied by link {}", link.name));
         let entry = AuditEntry { principal, reason, ..AuditEntry::default() };
         let note = |(action, object): (&str, String)| {
-            self.audit.note_entry(AuditEntry { action: action.to_owned(), object, ..entry.clone() })
+            self.audit.note_entry(AuditEntry {
+                action: action.to_owned(),
+                object: object.into(),
+                ..entry.clone()
+            })
         };
         let notes: Vec<_> = audited(&self.context.metadata.image(), like).into_iter().map(note).collect();
         let result = self.propose(change).await;

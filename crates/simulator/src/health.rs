@@ -173,7 +173,7 @@ impl Check<'_> {
                     .findings
                     .iter()
                     .filter(|it| it.severity > Severity::Info)
-                    .map(|it| (&it.code, &it.objects))
+                    .map(|it| (it.code.as_str(), it.object_texts()))
                     .collect();
                 format!(
                     "During {}: at {:?}, node {id} reports {:?} {findings:?}, although {contradiction}.",
@@ -215,5 +215,5 @@ impl Check<'_> {
 fn is_outage_of_probes(finding: &Finding) -> bool {
     let is_probed =
         |object: &String| object == chronik_status::views::METADATA_NAME || object.starts_with("probe-");
-    finding.severity == Severity::Critical && finding.objects.iter().any(is_probed)
+    finding.severity == Severity::Critical && finding.object_texts().iter().any(is_probed)
 }

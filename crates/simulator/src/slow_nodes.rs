@@ -189,7 +189,11 @@ impl Check {
                 return Err(format!("the slow node still leads {group}"));
             }
             let findings = self.request(patient::health)?.into_iter().flat_map(|report| report.findings);
-            codes.extend(findings.filter(|it| it.objects == [format!("node {node}")]).map(|it| it.code));
+            codes.extend(
+                findings
+                    .filter(|it| it.object_texts() == [format!("node {node}")])
+                    .map(|it| it.code.to_string()),
+            );
             self.pass(SECOND)?;
         }
         // The last transfer may still be in flight.

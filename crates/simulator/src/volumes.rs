@@ -39,7 +39,7 @@ pub fn judge(
         ReadOnly => ("volume_read_only", true),
     };
     let object = format!("node {node}: {} volume {dir}", if dir == WAL_DIR { "WAL" } else { "segment" });
-    if !health.findings.iter().any(|it| it.code == code && it.objects.contains(&object)) {
+    if !health.findings.iter().any(|it| it.code == code && it.object_texts().contains(&object)) {
         return Err(format!("health lacks {code} for {object}: {:?}", health.findings));
     }
     match leaders.iter().find(|(name, (leader, _))| !can_serve && name.starts_with(topic) && *leader == node)

@@ -40,6 +40,11 @@ impl MergedReport {
         Some(Self { clock_offset_ms: report.now_ms - here_ms, node: report, groups })
     }
 
+    /// Whether the node was asked for its Raft groups. Only such a report names the node's run.
+    pub(crate) fn has_groups(&self) -> bool {
+        self.node.life != 0
+    }
+
     /// Returns the next request to the node.
     pub fn request(known: Option<&Self>) -> NodeReportRequest {
         known.map_or_else(NodeReportRequest::default, |known| NodeReportRequest {

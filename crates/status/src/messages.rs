@@ -162,6 +162,9 @@ pub struct NodeReport {
     /// Whether the node has rejected an offset commit for lack of memory within that time.
     #[prost(bool, tag = "34")]
     pub rejects_offsets: bool,
+    /// Whether the lags of the node's groups were not known in time, so that the findings about groups are missing.
+    #[prost(bool, tag = "242")]
+    pub lacks_lags: bool,
     /// The limits that are nearly or fully used. Only the metadata leader reports those of the cluster.
     #[prost(message, repeated, tag = "120")]
     pub limits: Vec<LimitReport>,

@@ -105,6 +105,7 @@ fn known(node: BrokerId, leads: &[GroupId]) -> MergedReport {
         damaged: 0,
         certificate_expires_ms: None,
         log_bytes: 270_000,
+        life: 1,
         groups: leads.iter().map(group).collect(),
         ..NodeReport::default()
     };

@@ -8,10 +8,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use chronik_admin_types::v1::{Finding, HealthReport, Severity, VerdictFrom};
+use chronik_admin_types::v1::{
+    Finding, FindingCode, FindingSource, HealthReport, Object, Severity, VerdictFrom,
+};
 
 use super::ClusterSnapshot;
-use super::views::{is_reported_by_nodes, verdict};
+use super::views::verdict;
 
 /// For how long verdicts are remembered, in milliseconds.
 const REMEMBERED_MS: i64 = 24 * 60 * 60 * 1000;
@@ -24,8 +26,8 @@ const OVERTAKEN_MS: i64 = 10_000;
 /// The findings and verdicts that a node remembers.
 #[derive(Debug, Default)]
 pub struct Since {
-    /// By code, when the finding began and its severity.
-    findings: BTreeMap<String, (i64, Severity)>,
+    /// By code, when the finding began.
+    began_ms: BTreeMap<FindingCode, i64>,
     /// The same findings, as they were last reported. A code can have several.
     details: Vec<Finding>,
     /// Oldest first; the last one is the present verdict.
@@ -41,16 +43,14 @@ impl Since {
             return;
         }
         self.looked_at_ms = now_ms;
-        let is_found = |code: &str| report.findings.iter().any(|finding| finding.code == code);
-        let all_reported = !snapshot.missing.iter().any(|node| snapshot.alive.contains(node));
-        self.findings.retain(|code, _| is_found(code) || (is_reported_by_nodes(code) && !all_reported));
-        for finding in &report.findings {
-            let known = self.findings.entry(finding.code.clone()).or_insert((now_ms, finding.severity));
-            known.1 = finding.severity;
-        }
-        self.details.retain(|it| !is_found(&it.code) && self.findings.contains_key(&it.code));
+        self.details.retain(|earlier| {
+            !was_read(earlier.code.source(), snapshot)
+                && !report.findings.iter().any(|new| replaces(new, earlier, snapshot))
+        });
         self.details.extend_from_slice(&report.findings);
-        let verdict = verdict(self.findings.values().map(|(_, severity)| *severity).max());
+        let began = |code: &FindingCode| (code.clone(), self.began_ms.get(code).copied().unwrap_or(now_ms));
+        self.began_ms = self.details.iter().map(|finding| began(&finding.code)).collect();
+        let verdict = verdict(self.details.iter().map(|finding| finding.severity).max());
         // If the clock was set back, verdicts from the future are dropped.
         self.verdicts.retain(|from| from.at_ms <= now_ms);
         if self.verdicts.back().is_none_or(|last| last.verdict != verdict) {
@@ -66,16 +66,21 @@ impl Since {
     /// Adds the known times to a report.
     pub fn date(&self, mut report: HealthReport) -> HealthReport {
         for finding in &mut report.findings {
-            finding.since_ms = self.findings.get(&finding.code).map(|(since_ms, _)| *since_ms);
+            finding.since_ms = self.began_ms.get(&finding.code).copied();
         }
         let last = self.verdicts.back().filter(|last| last.verdict == report.verdict);
         report.since_ms = last.map(|last| last.at_ms);
         report
     }
 
-    /// Returns the code and severity of each current finding.
-    pub fn findings(&self) -> Vec<(String, Severity)> {
-        self.findings.iter().map(|(code, (_, severity))| (code.clone(), *severity)).collect()
+    /// Returns the code and the worst severity of each current finding.
+    pub fn findings(&self) -> BTreeMap<&str, Severity> {
+        let mut worst = BTreeMap::new();
+        for Finding { code, severity, .. } in &self.details {
+            let known = worst.entry(code.as_str()).or_insert(*severity);
+            *known = (*known).max(*severity);
+        }
+        worst
     }
 
     /// Returns the current findings, as they were last reported.
@@ -85,7 +90,14 @@ impl Since {
 
     /// Whether a node's report was missing or preliminary, so that the nodes should be polled again soon.
     pub fn awaits_reports(&self) -> bool {
-        ["node_not_reporting", "node_starting"].iter().any(|code| self.findings.contains_key(*code))
+        [FindingCode::NodeNotReporting, FindingCode::NodeStarting]
+            .iter()
+            .any(|code| self.began_ms.contains_key(code))
+    }
+
+    /// Whether a finding can end only if the next poll includes the Raft groups.
+    pub fn awaits_raft_reports(&self) -> bool {
+        self.began_ms.keys().any(|code| code.source() == FindingSource::RaftReports)
     }
 
     /// Returns the verdicts of the last day, oldest first.
@@ -94,11 +106,36 @@ impl Since {
     }
 }
 
+/// Whether the snapshot has this evidence from every node that is alive.
+fn was_read(source: FindingSource, snapshot: &ClusterSnapshot) -> bool {
+    let all_reported = !snapshot.missing.iter().any(|node| snapshot.alive.contains(node));
+    let mut reports = snapshot.reports.values();
+    match source {
+        FindingSource::Local | FindingSource::CanStop => true,
+        FindingSource::NodeReports => all_reported,
+        FindingSource::GroupLags => all_reported && reports.all(|report| !report.node.lacks_lags),
+        FindingSource::RaftReports => all_reported && reports.all(|report| report.has_groups()),
+    }
+}
+
+/// Whether a finding from a part of the evidence replaces an earlier one: it is as severe, and omits no silent node.
+fn replaces(new: &Finding, earlier: &Finding, snapshot: &ClusterSnapshot) -> bool {
+    let is_silent = |object: &Object| matches!(object, Object::Node(id) if snapshot.missing.contains(id));
+    let mut silent = earlier.objects.iter().map(|it| &it.object).filter(|object| is_silent(object));
+    new.code == earlier.code
+        && new.severity >= earlier.severity
+        && silent.all(|node| new.objects.iter().any(|it| it.object == *node))
+}
+
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use chronik_admin_types::v1::Verdict;
+    use chronik_metadata::METADATA_GROUP;
 
     use super::*;
+    use crate::messages::DifferenceReport;
     use crate::samples::{change_known, cluster_snapshot, without_node_3};
     use crate::views;
     use crate::{ArchiveReport, StuckGroupReport, TokenKeysReport};
@@ -171,6 +208,83 @@ mod tests {
     }
 
     #[test]
+    fn a_poll_without_raft_groups_does_not_end_differing_replicas() {
+        let (mut since, mut differing, mut polled) =
+            (Since::default(), cluster_snapshot(), cluster_snapshot());
+        change_known(&mut differing, 1, |known| {
+            let group = Arc::make_mut(known.groups.get_mut(&METADATA_GROUP).unwrap());
+            group.difference = Some(DifferenceReport::default());
+        });
+        for node in [1, 2, 3] {
+            change_known(&mut polled, node, |known| {
+                known.groups.clear();
+                known.node.life = 0;
+            });
+        }
+        look(&mut since, 1_000, differing);
+        look(&mut since, 61_000, polled);
+        assert_eq!(since.findings(), [("replicas_differ", Severity::Critical)].into());
+        assert!(since.awaits_raft_reports());
+        look(&mut since, 121_000, cluster_snapshot());
+        assert_eq!(verdicts(&since), [(1_000, Verdict::Critical), (121_000, Verdict::Healthy)]);
+        assert!(!since.awaits_raft_reports());
+    }
+
+    #[test]
+    fn lagging_sorting_lasts_between_polls() {
+        let (mut since, mut lagging) = (Since::default(), cluster_snapshot());
+        change_known(&mut lagging, 2, |known| known.node.sorting_overdue_ms = u64::MAX);
+        look(&mut since, 1_000, lagging.clone());
+        look(&mut since, 3_000, local_only(cluster_snapshot()));
+        assert_eq!(since.findings(), [("sorting_lags", Severity::Info)].into());
+        assert_eq!(look(&mut since, 61_000, lagging).findings[0].since_ms, Some(1_000));
+    }
+
+    #[test]
+    fn a_report_without_lags_does_not_end_a_stuck_group() {
+        let (mut since, mut stuck, mut slow) = (Since::default(), cluster_snapshot(), cluster_snapshot());
+        let group =
+            StuckGroupReport { group: "billing".into(), partition: "orders-0".into(), has_consumer: true };
+        change_known(&mut stuck, 2, |known| known.node.stuck_groups = vec![group]);
+        change_known(&mut slow, 2, |known| known.node.lacks_lags = true);
+        for (at_ms, snapshot) in [(1_000, stuck), (2_000, slow), (3_000, cluster_snapshot())] {
+            look(&mut since, at_ms, snapshot);
+        }
+        assert_eq!(verdicts(&since), [(1_000, Verdict::Degraded), (3_000, Verdict::Healthy)]);
+    }
+
+    #[test]
+    fn a_silent_node_stays_in_a_finding_that_others_still_report() {
+        let (mut since, mut both) = (Since::default(), with_a_full_disk());
+        change_known(&mut both, 3, |known| known.node.disk_free = Some(10 << 30));
+        let mut one_silent = with_a_full_disk();
+        one_silent.reports.remove(&3);
+        one_silent.missing = vec![3];
+        look(&mut since, 1_000, both);
+        for at_ms in [2_000, 3_000] {
+            look(&mut since, at_ms, one_silent.clone());
+        }
+        let low = since.details().iter().filter(|it| it.code == FindingCode::DiskLow);
+        assert_eq!(
+            low.map(|it| it.object_texts().join(", ")).collect::<Vec<_>>(),
+            ["node 2, node 3", "node 2"]
+        );
+    }
+
+    #[test]
+    fn a_code_has_its_worst_severity_until_its_source_is_read_again() {
+        let (mut since, snapshot) = (Since::default(), with_a_full_disk());
+        let mut report = health(&snapshot);
+        report.findings.insert(0, Finding { severity: Severity::Critical, ..report.findings[0].clone() });
+        since.note(&report, &snapshot);
+        assert_eq!(since.findings()["disk_low"], Severity::Critical);
+        since.note(&health(&snapshot), &local_only(snapshot.clone()));
+        assert_eq!(since.findings()["disk_low"], Severity::Critical);
+        since.note(&health(&snapshot), &snapshot);
+        assert_eq!(since.findings()["disk_low"], Severity::Warning);
+    }
+
+    #[test]
     fn a_node_that_is_cut_off_does_not_call_the_cluster_healthy() {
         let mut alone = local_only(cluster_snapshot());
         alone.leader = None;
@@ -223,6 +337,7 @@ mod tests {
                 report.disk_free = Some(if node == 1 { 1 << 30 } else { 10 << 30 });
                 report.open_ports = vec!["Kafka at 0.0.0.0:9092".into()];
                 report.certificate_expires_ms = Some(if node == 1 { 0 } else { 2_000_000 });
+                report.sorting_overdue_ms = u64::MAX;
                 (report.rejects_offsets, report.is_starting) = (true, true);
                 report.token_keys = Some(TokenKeysReport { error: "timed out".into(), has_keys: node == 1 });
                 let (group, partition) = (format!("billing-{node}"), "orders-0".into());
@@ -235,7 +350,7 @@ mod tests {
         let found = health(&local_only(all));
         for finding in polled.findings {
             let is_found = found.findings.iter().any(|other| other.code == finding.code);
-            assert_eq!(is_found, !is_reported_by_nodes(&finding.code), "{}", finding.code);
+            assert_eq!(is_found, finding.code.source() == FindingSource::Local, "{}", finding.code);
         }
     }
 }

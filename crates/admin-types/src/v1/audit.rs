@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{ChangedValue, Hazard};
+use super::{ChangedValue, Hazard, Object};
 
 /// A change request, or a denied request of a Kafka client.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -31,7 +31,8 @@ pub struct AuditEntry {
     /// The requested action, such as `topic.delete`.
     pub action: String,
     /// The target object, such as `topic orders`.
-    pub object: String,
+    #[schema(value_type = String)]
+    pub object: Object,
     /// Whether it was a dry run.
     #[serde(default)]
     pub dry_run: bool,

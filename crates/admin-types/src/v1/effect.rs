@@ -68,7 +68,7 @@ pub struct TopicClients {
 
 /// A client that used a topic recently. Connections with the same client id, user and address count as one
 /// client.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TopicClient {
     /// `client.id`.
     pub client_id: String,
@@ -85,4 +85,7 @@ pub struct TopicClient {
     /// The same for fetching from it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub read_age_ms: Option<u64>,
+    /// For a row that stands for a group and not for a client, that group. It is not sent.
+    #[serde(skip)]
+    pub stands_for_group: Option<String>,
 }

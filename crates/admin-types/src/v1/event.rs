@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::ToSchema;
 
 use super::endpoint::STALE;
-use super::{Access, AclRule, Endpoint, EventStream, Resource};
+use super::{Access, AclRule, Endpoint, EventDetail, EventStream, Object, Resource};
 
 /// Streams events as they occur.
 pub const STREAM_EVENTS: Endpoint<(), EventStream<Event>, 0> =
@@ -25,6 +25,7 @@ pub const STREAM_EVENTS: Endpoint<(), EventStream<Event>, 0> =
 
 /// Something that happened. `GET /admin/v1/events` sends each as one server-sent event named `event`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(remote = "Self")]
 pub struct Event {
     /// A permanent id, the same on every node.
     pub id: String,
@@ -33,7 +34,8 @@ pub struct Event {
     /// The kind of event.
     pub kind: EventKind,
     /// What it happened to, such as `orders-3`, `node 2`, `topic orders`, `92 partitions`.
-    pub object: String,
+    #[schema(value_type = String)]
+    pub object: Object,
     /// A human-readable message.
     pub message: String,
     /// All partitions that it touched, by topic, such as `0-4,7`.
@@ -53,6 +55,23 @@ pub struct Event {
     /// Who requested it, such as `User:alice` or the name of an API key; absent if it was not requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
+    /// The facts that the API has only in the message.
+    #[serde(skip)]
+    pub detail: Option<EventDetail>,
+}
+
+impl Serialize for Event {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, to)
+    }
+}
+
+/// Reads the fields as derived, and then the detail from the message.
+impl<'de> Deserialize<'de> for Event {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let event = Self::deserialize(from)?;
+        Ok(Self { detail: EventDetail::from_message(&event), ..event })
+    }
 }
 
 /// A change shared by a set of partitions. Leader events carry the leaders, and ISR events carry the ISR.
@@ -74,21 +93,10 @@ pub struct PartitionChange {
     pub isr: Vec<i32>,
 }
 
-/// The name that selects the events of health findings. A further [`EventKind`] would break programs that match on
-/// the released enum, so their kind is `other`, and their message begins with this word.
-pub const FINDING_KIND: &str = "finding";
-
 impl Event {
-    /// For the event of a health finding, returns its code and its phase: `began`, `worsened`, `continues` or `ended`.
-    pub fn finding(&self) -> Option<(&str, &str)> {
-        let rest = self.message.strip_prefix(FINDING_KIND).filter(|_| self.kind == EventKind::Other)?;
-        let mut words = rest.strip_prefix(' ')?.split([' ', ':']);
-        words.next().zip(words.next())
-    }
-
     /// Whether the event happened to something whose name contains this text, such as `orders`, `orders-3` or `node 2`.
     pub fn concerns(&self, part: &str) -> bool {
-        self.object.contains(part)
+        self.object.to_string().contains(part)
             || self.partitions.keys().any(|topic| topic.contains(part))
             || partition_named(part).is_some_and(|(topic, index)| self.touches(topic, Some(index)))
     }

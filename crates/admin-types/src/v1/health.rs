@@ -1,11 +1,13 @@
 //! The health of the cluster: the verdict, the reasons for it, and what to do.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::endpoint::STALE;
 use super::scrub::Scrubbed;
-use super::{Access, AclRule, Endpoint, Resource};
+use super::{Access, AclRule, Endpoint, FindingCode, Object, Resource};
 
 /// Reports the cluster's health, with findings and remedies.
 pub const HEALTH_REPORT: Endpoint<(), HealthReport, 0> =
@@ -45,8 +47,11 @@ pub enum Verdict {
 }
 
 /// The severity of a finding.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema, strum::IntoStaticStr,
+)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Severity {
     /// Informational; does not change the verdict.
     Info,
@@ -54,6 +59,13 @@ pub enum Severity {
     Warning,
     /// Makes it `critical`.
     Critical,
+}
+
+impl Severity {
+    /// Returns the name that JSON, metrics and events use.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
 }
 
 /// A health finding.
@@ -79,14 +91,16 @@ pub struct Finding {
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `task_hung`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
     /// `voter_unregistered`, `sorting_lags`, `invariant_violated`.
-    pub code: String,
+    #[schema(value_type = String)]
+    pub code: FindingCode,
     /// The severity.
     pub severity: Severity,
     /// A human-readable message.
     pub message: String,
     /// What is affected, such as `orders-3` or `node 2`; at most 20.
     #[serde(default)]
-    pub objects: Vec<String>,
+    #[schema(value_type = Vec<String>)]
+    pub objects: Vec<Affected>,
     /// How many are affected altogether.
     pub count: u64,
     /// When findings of this kind began, in milliseconds since 1970, as far back as the responding node's
@@ -96,4 +110,90 @@ pub struct Finding {
     /// The command to run next, without the name of the program in front: `partition list --state leaderless`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+}
+
+impl Finding {
+    /// Returns the affected objects in words.
+    pub fn object_texts(&self) -> Vec<String> {
+        self.objects.iter().map(ToString::to_string).collect()
+    }
+}
+
+/// An object of a finding. Its text is `node 2`, or with a detail `node 2: 3 replicas`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub struct Affected {
+    /// The object.
+    pub object: Object,
+    /// Its state, in words.
+    pub detail: Option<String>,
+}
+
+impl Affected {
+    /// A node.
+    pub fn node(id: i32) -> Self {
+        Object::Node(id).into()
+    }
+
+    /// A group.
+    pub fn group(name: &str) -> Self {
+        Object::Group(name.to_owned()).into()
+    }
+
+    /// A partition, which findings name without its kind.
+    pub fn partition(topic: &str, index: i32) -> Self {
+        Self::other(format!("{topic}-{index}"))
+    }
+
+    /// Anything else.
+    pub fn other(text: impl Into<String>) -> Self {
+        Object::Other(text.into()).into()
+    }
+
+    /// Adds the detail.
+    #[must_use]
+    pub fn with(self, detail: impl Into<String>) -> Self {
+        Self { detail: Some(detail.into()), ..self }
+    }
+}
+
+impl fmt::Display for Affected {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.object.fmt(f)?;
+        self.detail.iter().try_for_each(|detail| write!(f, ": {detail}"))
+    }
+}
+
+impl From<Object> for Affected {
+    fn from(object: Object) -> Self {
+        Self { object, detail: None }
+    }
+}
+
+/// Reads the text of a response. It does not show where a name with `: ` in it ends, so nodes never decide by the result.
+impl From<&str> for Affected {
+    fn from(text: &str) -> Self {
+        match text.split_once(": ") {
+            Some((object, detail)) => Self::from(Object::from(object)).with(detail),
+            None => Object::from(text).into(),
+        }
+    }
+}
+
+impl From<String> for Affected {
+    fn from(text: String) -> Self {
+        text.as_str().into()
+    }
+}
+
+impl From<Affected> for String {
+    fn from(affected: Affected) -> Self {
+        affected.to_string()
+    }
+}
+
+impl PartialEq<&str> for Affected {
+    fn eq(&self, text: &&str) -> bool {
+        self.to_string().as_str() == *text
+    }
 }

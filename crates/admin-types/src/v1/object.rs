@@ -38,8 +38,9 @@ pub enum Object {
     Link(String),
     /// `operation 7`.
     Operation(u64),
-    /// Anything else, in words: `92 partitions`, an ACL, the entity of a quota. It never makes an entry visible to a
-    /// bound caller.
+    /// The entity of a quota, in words: `client-id shop`. That of one user is a [`Self::User`].
+    Quota(String),
+    /// Anything else, in words: `92 partitions`, an ACL. It never makes an entry visible to a bound caller.
     Other(String),
 }
 
@@ -59,6 +60,7 @@ impl Object {
             | Self::Key(name)
             | Self::Subscription(name)
             | Self::Link(name)
+            | Self::Quota(name)
             | Self::Other(name) => name.clone(),
         }
     }
@@ -76,7 +78,7 @@ impl Object {
             Self::Subscription(_) => Some("subscription"),
             Self::Link(_) => Some("link"),
             Self::Operation(_) => Some("operation"),
-            Self::Cluster | Self::AllNodes | Self::Other(_) => None,
+            Self::Cluster | Self::AllNodes | Self::Quota(_) | Self::Other(_) => None,
         }
     }
 
@@ -97,6 +99,7 @@ impl Object {
             ("subscription", name) => Self::Subscription(name.to_owned()),
             ("link", name) => Self::Link(name.to_owned()),
             ("operation", id) => Self::Operation(id.parse().ok()?),
+            ("client-id" | "ip" | "default", _) => Self::Quota(text.to_owned()),
             _ => return None,
         };
         // `node 02` would be written as `node 2`.
@@ -159,6 +162,7 @@ mod tests {
             Object::Group(String::new()),
             Object::Transaction("a b".into()),
             Object::Operation(7),
+            Object::Quota("default user".into()),
         ] {
             assert_eq!(Object::from(object.to_string()), object);
         }

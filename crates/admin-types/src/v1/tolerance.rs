@@ -21,9 +21,6 @@ pub const FAULT_TOLERANCE: Endpoint<(), FaultTolerance, 0> = Endpoint::read(
 .describe("cluster", "How many nodes and racks the cluster can lose now, and what limits that.")
 .query(&[STALE]);
 
-/// The codes of the findings about fault tolerance. They do not change the verdict.
-pub const TOLERANCE_FINDINGS: [&str; 3] = ["rack_tolerance_reduced", "no_fault_tolerance", "too_few_racks"];
-
 /// The most topics in [`ToleratedLoss::limiting_topics`].
 const MAX_LISTED_TOPICS: usize = 20;
 

@@ -5,7 +5,8 @@ use utoipa::ToSchema;
 
 use super::endpoint::change_requests;
 use super::{
-    Access, AclRule, AuditAction, ChangedValue, DependantList, Effect, Endpoint, HttpMethod, Resource, Scope,
+    Access, AclRule, AuditAction, ChangedValue, DependantList, Effect, Endpoint, HttpMethod, Object,
+    Resource, Scope,
 };
 
 /// Undoes the change of an audit entry.
@@ -61,7 +62,8 @@ pub struct UndoResult {
     /// Its action, such as `topic.alter`.
     pub action: String,
     /// Its object, such as `topic orders`.
-    pub object: String,
+    #[schema(value_type = String)]
+    pub object: Object,
     /// Whether this was a dry run.
     pub dry_run: bool,
     /// The values before and after the undo.

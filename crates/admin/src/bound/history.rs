@@ -11,10 +11,10 @@ use chronik_acl::Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConf
 use chronik_acl::ResourceType::{Group, Topic};
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    AuditEntry, ChangedValue, Event, EventKind, PartitionChange, numbers, partition_named,
+    AuditEntry, ChangedValue, Event, EventDetail, EventKind, FindingEvent, FindingVisibility, GroupEventKind,
+    Object, PartitionChange, numbers, partition_named,
 };
 use chronik_history::{Change, Entry, ExactChange, Subject};
-use chronik_status::views::NODE_FINDINGS;
 
 use super::{AclView, denial, groups};
 use chronik_node::base::errors::ServiceError;
@@ -49,8 +49,11 @@ fn event(view: &AclView, event: &Event) -> Option<Event> {
         | Kind::ReplicasDiffer
         | Kind::ReplicasAgree => of_partitions(view, event),
         Kind::RecordsDeleted => of_retention(view, event),
-        Kind::Other if event.finding().is_some() => of_finding(view, event),
-        Kind::Other => of_group(view, event),
+        Kind::Other => match event.detail.as_ref()? {
+            EventDetail::Finding(finding) => of_finding(view, event, finding),
+            EventDetail::Group(kind) => of_group(view, event, *kind),
+            EventDetail::CleanStop => None,
+        },
         _ => None,
     }
 }
@@ -60,10 +63,17 @@ fn of_visible_topics<T: Clone>(view: &AclView, topics: &BTreeMap<String, T>) -> 
     visible.map(|(topic, value)| (topic.clone(), value.clone())).collect()
 }
 
-/// The event's id, time, kind and cause.
+/// The event's id, time, kind, detail and cause.
 fn head(event: &Event) -> Event {
-    let Event { id, at_ms, kind, cause, .. } = event;
-    Event { id: id.clone(), at_ms: *at_ms, kind: *kind, cause: cause.clone(), ..Event::default() }
+    let Event { id, at_ms, kind, cause, detail, .. } = event;
+    Event {
+        id: id.clone(),
+        at_ms: *at_ms,
+        kind: *kind,
+        cause: cause.clone(),
+        detail: detail.clone(),
+        ..Event::default()
+    }
 }
 
 /// The message of such an event is its object, followed by text about nodes.
@@ -74,19 +84,25 @@ fn of_partitions(view: &AclView, event: &Event) -> Option<Event> {
         1 => format!("{topic}-{ranges}"),
         several => format!("{several} partitions"),
     };
-    let message = format!("{object}{}", event.message.strip_prefix(&event.object)?);
+    let message = format!("{object}{}", event.message.strip_prefix(&event.object.to_string())?);
     let changes = event.changes.iter().filter_map(|change| {
         let partitions = of_visible_topics(view, &change.partitions);
         (!partitions.is_empty()).then(|| PartitionChange { partitions, ..change.clone() })
     });
-    Some(Event { object, message, partitions, changes: changes.collect(), ..head(event) })
+    Some(Event {
+        object: Object::Other(object),
+        message,
+        partitions,
+        changes: changes.collect(),
+        ..head(event)
+    })
 }
 
 fn of_retention(view: &AclView, event: &Event) -> Option<Event> {
     let records = of_visible_topics(view, &event.records);
     let object = match (records.first_key_value()?, records.len()) {
-        ((topic, _), 1) => format!("topic {topic}"),
-        (_, several) => format!("{several} topics"),
+        ((topic, _), 1) => Object::Topic(topic.clone()),
+        (_, several) => Object::Other(format!("{several} topics")),
     };
     let message = format!("{object}: retention deleted {}", count(records.values().sum(), "record"));
     Some(Event {
@@ -99,13 +115,15 @@ fn of_retention(view: &AclView, event: &Event) -> Option<Event> {
 }
 
 /// The message of a group's event lists offsets in its topics.
-fn of_group(view: &AclView, event: &Event) -> Option<Event> {
-    let (kind, group) = (event.subkind()?, event.group().filter(|group| view.sees_group(group))?);
+fn of_group(view: &AclView, event: &Event, kind: GroupEventKind) -> Option<Event> {
+    if !matches!(&event.object, Object::Group(group) if view.sees_group(group)) {
+        return None;
+    }
     let partitions = of_visible_topics(view, &event.partitions);
     if partitions.len() == event.partitions.len() {
         return Some(event.clone());
     }
-    let message = format!("{kind}: group {group}; the details include a hidden topic");
+    let message = format!("{}: {}; the details include a hidden topic", kind.name(), event.object);
     (!partitions.is_empty()).then(|| Event {
         object: event.object.clone(),
         message,
@@ -115,15 +133,16 @@ fn of_group(view: &AclView, event: &Event) -> Option<Event> {
 }
 
 /// The description of a finding can name anything, so only its code, phase and severity remain.
-fn of_finding(view: &AclView, event: &Event) -> Option<Event> {
-    let (code, _) = event.finding()?;
-    let is_of_node = event.object.starts_with("node ");
-    if is_of_node && NODE_FINDINGS.contains(&code) {
-        return Some(event.clone());
-    }
-    let group = event.object.strip_prefix("group ");
-    let is_visible = is_of_node || event.object == "cluster" || group.is_some_and(|it| view.sees_group(it));
-    let message = format!("{}: {}", event.message.split(':').next()?, event.object);
+fn of_finding(view: &AclView, event: &Event, finding: &FindingEvent) -> Option<Event> {
+    let is_visible = match &event.object {
+        Object::Node(_) if finding.code.visibility() == FindingVisibility::Whole => {
+            return Some(event.clone());
+        }
+        Object::Node(_) | Object::Cluster => true,
+        Object::Group(group) => !finding.is_group_ambiguous && view.sees_group(group),
+        _ => false,
+    };
+    let message = format!("{finding}: {}", event.object);
     is_visible.then(|| Event { object: event.object.clone(), message, ..head(event) })
 }
 
@@ -157,30 +176,32 @@ fn values(view: &AclView, change: &AuditEntry) -> Option<Vec<ChangedValue>> {
     match subject {
         "acl" | "user" => return view.may_on_cluster(Describe).then(|| values_if(true)),
         "quota" => return view.may_on_cluster(DescribeConfigs).then(|| values_if(true)),
+        "add-node" | "remove-node" => return Some(Vec::new()),
         _ => {}
     }
-    match (subject, change.object.split_once(' ')?) {
-        ("topic", ("topic", topic)) => {
+    match (subject, &change.object) {
+        ("topic", Object::Topic(topic)) => {
             let sees_settings = view.may(DescribeConfigs, Topic, topic);
             let has_settings = matches!(&*change.action, "topic.create" | "topic.alter" | "topic.delete");
             (sees_settings || view.sees_topic(topic)).then(|| values_if(sees_settings && has_settings))
         }
-        ("records", ("topic", topic)) => view.sees_topic(topic).then(|| values_if(true)),
-        ("leader" | "replicas" | "transaction", ("partition", partition)) => {
-            view.sees_partition(partition).then(Vec::new)
+        ("records", Object::Topic(topic)) => view.sees_topic(topic).then(|| values_if(true)),
+        ("leader" | "replicas" | "transaction", Object::Partition(topic, _)) => {
+            view.sees_topic(topic).then(Vec::new)
         }
-        ("group", ("group", group)) if change.action == "group.alter" => {
+        ("group", Object::Group(group)) if change.action == "group.alter" => {
             let sees_settings = view.may(DescribeConfigs, Group, group);
             let mut values = values_if(sees_settings);
             groups::changed_settings(view, &mut values);
             (sees_settings || view.sees_group(group)).then_some(values)
         }
-        ("group", ("group", group)) => view
+        ("group", Object::Group(group)) => view
             .sees_group(group)
             .then(|| change.values.iter().filter(|value| is_visible_offset(view, value)).cloned().collect()),
-        ("transaction", ("transaction", id)) => view.sees_transaction(id).then(Vec::new),
-        ("add-node" | "remove-node", ("node", _)) => Some(Vec::new()),
-        ("node", ("node", _)) if change.action.ends_with("drain") => Some(Vec::new()),
+        ("transaction", Object::Transaction(id)) => view.sees_transaction(id).then(Vec::new),
+        ("node", Object::Node(_)) if matches!(&*change.action, "node.drain" | "node.undrain") => {
+            Some(Vec::new())
+        }
         _ => None,
     }
 }
@@ -198,13 +219,13 @@ fn is_visible_offset(view: &AclView, value: &ChangedValue) -> bool {
 pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
     let Some(view) = crate::ambient::view() else { return Ok(()) };
     let is_visible = |name| view.sees_topic(name) || view.sees_partition(name) || view.sees_group(name);
-    match object.split_once(' ') {
-        Some(("topic", topic)) => view.require(Describe, Topic, topic),
-        Some(("partition", name)) => {
-            view.require(Describe, Topic, partition_named(name).map_or(name, |it| it.0))
-        }
-        Some(("group", group)) => view.require(Describe, Group, group),
-        None if !is_visible(object) && object != "cluster" && object.parse::<i32>().is_err() => {
+    match Object::from(object) {
+        Object::Topic(topic) | Object::Partition(topic, _) => view.require(Describe, Topic, &topic),
+        Object::Group(group) => view.require(Describe, Group, &group),
+        // A name without a kind.
+        Object::Other(_)
+            if !object.contains(' ') && !is_visible(object) && object.parse::<i32>().is_err() =>
+        {
             view.require(Describe, Topic, partition_named(object).map_or(object, |it| it.0))
         }
         _ => Ok(()),
@@ -212,12 +233,12 @@ pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
 }
 
 /// An undo needs the operations of the change that it makes.
-pub(crate) fn require_undo(object: &str, change: &ExactChange) -> Result<(), ServiceError> {
+pub(crate) fn require_undo(object: &Object, change: &ExactChange) -> Result<(), ServiceError> {
     let Some(view) = crate::ambient::view() else { return Ok(()) };
     match change {
         ExactChange::Metadata(revision) | ExactChange::Destructive { revision, .. } => {
-            match (&revision.subject, object.strip_prefix("topic ")) {
-                (Subject::Topic { .. }, Some(topic)) => view.require(AlterConfigs, Topic, topic),
+            match (&revision.subject, object) {
+                (Subject::Topic { .. }, Object::Topic(topic)) => view.require(AlterConfigs, Topic, topic),
                 (Subject::Quota { .. }, _) => view.require_on_cluster(AlterConfigs),
                 (Subject::Acl { .. }, _) => view.require_on_cluster(Alter),
                 _ => Err(denial::unbound_only(&view)),
@@ -268,9 +289,14 @@ mod tests {
                 "topic a.x: retention deleted 2 records",
             ),
             (
-                json!({ "kind": "other", "object": "group a.g",
-                    "message": "finding stuck_groups began (warning): stuck (group a.g: secret-0)" }),
-                "finding stuck_groups began (warning): group a.g",
+                json!({ "kind": "other", "object": "group a.g: eu",
+                    "detail": { "finding": { "code": "stuck_groups", "phase": "began", "severity": "warning" } },
+                    "message": "finding stuck_groups began (warning): stuck (group a.g: eu: secret-0)" }),
+                "finding stuck_groups began (warning): group a.g: eu",
+            ),
+            (
+                json!({ "kind": "other", "object": "node 2", "message": "finding a_later_code began (critical): secret" }),
+                "finding a_later_code began (critical): node 2",
             ),
             (
                 json!({ "kind": "other", "object": "group a.g", "partitions": partitions,
@@ -293,7 +319,11 @@ mod tests {
             json!({ "kind": "leader_lost", "object": "secret-0", "message": "secret-0: x", "partitions": { "secret": "0" } }),
             json!({ "kind": "operation_started", "object": "operation 1", "message": "secret" }),
             json!({ "kind": "a_later_kind", "object": "topic a.x", "message": "secret" }),
-            json!({ "kind": "other", "object": "group secret", "message": "finding stuck_groups ended: x" }),
+            json!({ "kind": "other", "object": "group secret", "message": "finding stuck_groups ended: x",
+                "detail": { "finding": { "code": "stuck_groups", "phase": "ended" } } }),
+            // Without the detail, this may be about a group whose name begins with `a.g: `.
+            json!({ "kind": "other", "object": "group a.g", "message": "finding stuck_groups ended: x" }),
+            json!({ "type": "change", "action": "topic.delete", "object": "topic a.x, topic secret" }),
             json!({ "type": "change", "action": "topic.create", "object": "topic secret" }),
             json!({ "type": "change", "action": "link.create", "object": "topic a.x", "reason": "secret" }),
             json!({ "type": "change", "action": "quota.set", "object": "user secret" }),

@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{AuditEntry, ChangedValue, ranges};
+use chronik_admin_types::v1::{AuditEntry, ChangedValue, Object, ranges};
 use chronik_history::{Note, Recorder};
 use parking_lot::Mutex;
 
@@ -144,7 +144,7 @@ impl AccessLog {
 
     fn write(&self, subject: &Subject, merged: &Merged, times: Option<u64>) {
         let Subject { key_id, key_name, host, action, topic, reason, result } = subject.clone();
-        let (action, object, values) = (action.to_owned(), format!("topic {topic}"), merged.values());
+        let (action, object, values) = (action.to_owned(), Object::Topic(topic.clone()), merged.values());
         let entry = AuditEntry {
             key_id,
             key_name,

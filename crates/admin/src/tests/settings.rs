@@ -30,6 +30,6 @@ async fn the_audit_entry_of_a_node_setting_has_its_scope_and_values() {
         let log: AuditPage = served.get("/admin/v1/audit").await.json();
         let entry = log.entries.iter().map(|it| &it.entry).find(|entry| entry.action == action).unwrap();
         let values = [ChangedValue { name: "a".into(), old: Some("1".into()), new: new.map(Into::into) }];
-        assert_eq!((entry.object.as_str(), &entry.values[..]), (object, &values[..]));
+        assert_eq!((&*entry.object.to_string(), &entry.values[..]), (object, &values[..]));
     }
 }

@@ -10,7 +10,7 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::AuditEntry;
+use chronik_admin_types::v1::{AuditEntry, Object};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -133,7 +133,7 @@ impl Archive {
                 key_id: caller.key_id.clone(),
                 key_name: caller.key_name.clone(),
                 action: "topic.delete".to_owned(),
-                object: format!("topic {name}"),
+                object: Object::Topic(name.to_owned()),
                 reason: "a restore replaces this empty, automatically created topic".to_owned(),
                 ..AuditEntry::default()
             });

@@ -205,7 +205,12 @@ impl GroupAdmin for Node {
 }
 
 impl UndoAdmin for Node {
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult> {
+    fn undo(
+        &self,
+        object: chronik_admin_types::v1::Object,
+        change: Arc<ExactChange>,
+        dry_run: bool,
+    ) -> ResponseFuture<UndoResult> {
         respond(&self.undo, async move |undo| {
             undo.undo(&object, &change, dry_run, &caller(), &consequences()).await
         })

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
+use chronik_admin_types::v1::Object;
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use chronik_util::{concurrently, concurrently_by};
 use kafka_protocol::error::ResponseError;
@@ -101,7 +102,10 @@ impl Backend for Node {
         let node = self.clone();
         async move {
             let notes = bindings.iter().cloned().map(|binding| {
-                (node.audit.note(&by, "acl.create", binding.to_string(), false), Subject::Acl { binding })
+                (
+                    node.audit.note(&by, "acl.create", Object::Other(binding.to_string()), false),
+                    Subject::Acl { binding },
+                )
             });
             let notes = notes.collect();
             let access = &node.access;
@@ -144,7 +148,7 @@ impl Backend for Node {
             let entities: BTreeSet<_> = changes.iter().map(|change| change.entity.clone()).collect();
             let notes = entities.into_iter().map(|entity| {
                 (
-                    node.audit.note(&by, "quota.set", entity.to_string(), validate_only),
+                    node.audit.note(&by, "quota.set", entity.to_string().into(), validate_only),
                     Subject::Quota { entity },
                 )
             });
@@ -264,7 +268,7 @@ impl Backend for Node {
         async move {
             let (node, by) = (&node, &by);
             let create = |topic: NewTopic| async move {
-                let object = format!("topic {}", topic.name);
+                let object = Object::Topic(topic.name.clone());
                 let created = node.topics.create_for_client(topic, validate_only, timeout);
                 let result = node.audit.audited(by, "topic.create", object, validate_only, created).await;
                 if validate_only {
@@ -289,7 +293,7 @@ impl Backend for Node {
             node.confirm_metadata().await;
             let (node, by) = (&node, &by);
             let delete = |topic| async move {
-                let object = format!("topic {}", topic_name(node, &topic));
+                let object = Object::Topic(topic_name(node, &topic));
                 let deleted = node.topics.delete_for_client(topic, timeout);
                 node.audit.audited(by, "topic.delete", object, false, deleted).await
             };
@@ -311,7 +315,7 @@ impl Backend for Node {
             }
             let (node, by) = (&node, &by);
             let grow = |topic: MorePartitions| async move {
-                let object = format!("topic {}", topic.topic);
+                let object = Object::Topic(topic.topic.clone());
                 let grown = |consequences| async move {
                     node.topics.create_partitions(topic, validate_only, timeout, &consequences).await
                 };
@@ -415,7 +419,7 @@ impl Backend for Node {
         async move {
             let (node, by) = (&node, &by);
             let reassign = |change: Reassign| async move {
-                let object = format!("partition {}-{}", change.topic.name, change.partition);
+                let object = Object::Partition(change.topic.name.clone(), change.partition);
                 let reassigned = |consequences| async move {
                     node.placement
                         .reassign(change, allow_replication_factor_change, timeout, &consequences)
@@ -566,12 +570,12 @@ fn is_unknown_topic(node: &Node, resource: &ConfigResource) -> bool {
 }
 
 /// Names what a configuration belongs to, for the audit log.
-fn configured(resource: &ConfigResource) -> String {
+fn configured(resource: &ConfigResource) -> Object {
     match resource {
-        ConfigResource::Topic(name) => format!("topic {name}"),
-        ConfigResource::Broker(Some(id)) => format!("node {id}"),
-        ConfigResource::Group(id) => format!("group {id}"),
-        ConfigResource::ClientMetrics(name) => format!("subscription {name}"),
-        ConfigResource::Broker(None) => "all nodes".to_owned(),
+        ConfigResource::Topic(name) => Object::Topic(name.clone()),
+        ConfigResource::Broker(Some(id)) => Object::Node(*id),
+        ConfigResource::Group(id) => Object::Group(id.clone()),
+        ConfigResource::ClientMetrics(name) => Object::Subscription(name.clone()),
+        ConfigResource::Broker(None) => Object::AllNodes,
     }
 }

@@ -5,6 +5,7 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use crate::Node;
+use chronik_admin_types::v1::Object;
 use chronik_coordinator::transactions::{Partitions, Transaction};
 use chronik_kafka::backend::{
     Addition, Client, GroupApi, Identity, InTransaction, ProducerIdentity, ProducerInfo, TransactionApi,
@@ -107,7 +108,8 @@ impl TransactionApi for Node {
                 .metadata
                 .group_of(&topic, index)
                 .ok_or(ResponseError::UnknownTopicOrPartition)?;
-            let note = node.audit.note(&by, "transaction.abort", format!("partition {topic}-{index}"), false);
+            let note =
+                node.audit.note(&by, "transaction.abort", Object::Partition(topic.clone(), index), false);
             let aborted = node.transactions.abort_in(group, inside(producer)).await;
             if aborted == Ok(false) {
                 note.withdraw();

@@ -107,7 +107,7 @@ fn action(entry: &AuditEntry) -> String {
 /// Returns the object, with the values that have changed.
 fn changed(entry: &AuditEntry) -> String {
     let values = entry.values_text();
-    if values.is_empty() { entry.object.clone() } else { format!("{}: {values}", entry.object) }
+    if values.is_empty() { entry.object.to_string() } else { format!("{}: {values}", entry.object) }
 }
 
 #[cfg(test)]

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    Finding, HealthReport, LIST_NODES, NodeInfo, NodeView, RACK_TRAFFIC, RackTraffic, Severity,
-    TOLERANCE_FINDINGS,
+    Finding, FindingCode, HealthReport, LIST_NODES, NodeInfo, NodeView, RACK_TRAFFIC, RackTraffic, Severity,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -30,15 +29,15 @@ const FAILED: u8 = 10;
 /// How long a port has to accept a connection.
 const PORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Codes of the findings that have a check of their own below. The last check reports the other findings.
-const CHECKED_SEPARATELY: [&str; 8] = [
-    "node_down",
-    "version_mismatch",
-    "clock_skew",
-    "records_refused",
-    "disk_full",
-    "disk_low",
-    "certificate_expired",
-    "certificate_expiring",
+const CHECKED_SEPARATELY: [FindingCode; 8] = [
+    FindingCode::NodeDown,
+    FindingCode::VersionMismatch,
+    FindingCode::ClockSkew,
+    FindingCode::RecordsRefused,
+    FindingCode::DiskFull,
+    FindingCode::DiskLow,
+    FindingCode::CertificateExpired,
+    FindingCode::CertificateExpiring,
 ];
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 /// Traffic is worth a warning from this rate on, in bytes per second: about 250 GiB a month.
@@ -251,17 +250,19 @@ fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> 
 
 /// Warns of each failure that the cluster would not survive.
 fn fault_tolerance(report: &HealthReport) -> impl Iterator<Item = Check> {
-    let findings =
-        report.findings.iter().filter(|finding| TOLERANCE_FINDINGS.contains(&finding.code.as_str()));
+    let findings = report.findings.iter().filter(|finding| finding.code.is_about_tolerance());
     findings.map(|finding| check("redundancy", Outcome::Warn, &finding.message, "see \"chronikctl health\""))
 }
 
 /// Lists the share groups whose dead letters no principal's rights cover.
 fn dead_letters(report: &HealthReport) -> Option<Check> {
-    let finding = report.findings.iter().find(|finding| finding.code == "dead_letters_uncovered")?;
+    let finding = report.findings.iter().find(|finding| finding.code == FindingCode::DeadLettersUncovered)?;
     let unnamed = finding.count.saturating_sub(finding.objects.len() as u64);
-    let groups: Vec<_> =
-        finding.objects.iter().cloned().chain((unnamed > 0).then(|| format!("and {unnamed} more"))).collect();
+    let groups: Vec<_> = finding
+        .object_texts()
+        .into_iter()
+        .chain((unnamed > 0).then(|| format!("and {unnamed} more")))
+        .collect();
     let remedy = "set errors.deadletterqueue.topic.name again as a principal that may write that topic and read the \
         group's topics, or delete the setting";
     Some(check("dead letters", Outcome::Warn, groups.join("; "), remedy))
@@ -276,21 +277,22 @@ fn clocks(nodes: &[NodeView], report: &HealthReport) -> Check {
         None => "no other node reported its clock".into(),
     };
     let remedy = "synchronise the clocks, for example with chrony";
-    check("clocks", outcome(report, &["clock_skew", "clocks_behind"]), found, remedy)
+    check("clocks", outcome(report, &[FindingCode::ClockSkew, FindingCode::ClocksBehind]), found, remedy)
 }
 
 fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
     let faults = [
-        "wal_volume_failed",
-        "volume_failed",
-        "volume_unmounted",
-        "volume_stalled",
-        "volume_read_only",
-        "disk_stalled",
+        FindingCode::WalVolumeFailed,
+        FindingCode::VolumeFailed,
+        FindingCode::VolumeUnmounted,
+        FindingCode::VolumeStalled,
+        FindingCode::VolumeReadOnly,
+        FindingCode::DiskStalled,
     ];
-    if let Some(fault) = report.findings.iter().find(|finding| faults.contains(&finding.code.as_str())) {
-        let found = format!("{}: {}", fault.code, fault.objects.join("; "));
-        let outcome = outcome(report, &[&faults[..], &["records_refused", "disk_full"]].concat());
+    if let Some(fault) = report.findings.iter().find(|finding| faults.contains(&finding.code)) {
+        let found = format!("{}: {}", fault.code, fault.object_texts().join("; "));
+        let outcome =
+            outcome(report, &[&faults[..], &[FindingCode::RecordsRefused, FindingCode::DiskFull]].concat());
         return check(
             "disks",
             outcome,
@@ -309,7 +311,12 @@ fn disks(nodes: &[NodeView], report: &HealthReport) -> Check {
         None => "no node reported its disk usage".into(),
     };
     let remedy = "shorten the retention, delete topics, add nodes and rebalance, or enlarge the disk";
-    check("disks", outcome(report, &["records_refused", "disk_full", "disk_low"]), found, remedy)
+    check(
+        "disks",
+        outcome(report, &[FindingCode::RecordsRefused, FindingCode::DiskFull, FindingCode::DiskLow]),
+        found,
+        remedy,
+    )
 }
 
 fn certificates(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Check {
@@ -320,11 +327,16 @@ fn certificates(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Check
         None => "none: no port uses TLS".into(),
     };
     let remedy = "replace the configured certificate and key files; the node reloads them without a restart";
-    check("certificates", outcome(report, &["certificate_expired", "certificate_expiring"]), found, remedy)
+    check(
+        "certificates",
+        outcome(report, &[FindingCode::CertificateExpired, FindingCode::CertificateExpiring]),
+        found,
+        remedy,
+    )
 }
 
 fn health(report: &HealthReport) -> Check {
-    let others = report.findings.iter().filter(|f| !CHECKED_SEPARATELY.contains(&f.code.as_str()));
+    let others = report.findings.iter().filter(|f| !CHECKED_SEPARATELY.contains(&f.code));
     let reasons: Vec<_> =
         others.filter(|f| f.severity != Severity::Info).map(|f| (severity(f), f.message.as_str())).collect();
     let worst = reasons.iter().map(|(outcome, _)| *outcome).max().unwrap_or(Outcome::Ok);
@@ -357,8 +369,8 @@ fn traffic(report: &RackTraffic) -> Vec<Check> {
 }
 
 /// Returns the worst outcome of the findings with these codes.
-fn outcome(report: &HealthReport, codes: &[&str]) -> Outcome {
-    let about = report.findings.iter().filter(|f| codes.contains(&f.code.as_str()));
+fn outcome(report: &HealthReport, codes: &[FindingCode]) -> Outcome {
+    let about = report.findings.iter().filter(|f| codes.contains(&f.code));
     about.map(severity).max().unwrap_or(Outcome::Ok)
 }
 
@@ -437,7 +449,7 @@ mod tests {
 
     fn report(findings: &[(&str, Severity)]) -> HealthReport {
         let finding = |(code, severity): &(&str, Severity)| Finding {
-            code: (*code).to_owned(),
+            code: (*code).into(),
             severity: *severity,
             message: format!("this is {code}"),
             objects: vec![],

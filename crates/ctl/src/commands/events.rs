@@ -200,7 +200,7 @@ fn table(events: &EventPage, width: Option<u16>) -> String {
         .map(|event| {
             let Event { id, at_ms, object, message, by, .. } = event;
             let by = by.clone().unwrap_or_default();
-            vec![time::moment(*at_ms), kind_of(event), message.clone(), by, object.clone(), id.clone()]
+            vec![time::moment(*at_ms), kind_of(event), message.clone(), by, object.to_string(), id.clone()]
         })
         .collect();
     render(&TABLE, &rows, width)

@@ -1,6 +1,6 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
-use chronik_admin_types::v1::{Finding, HealthReport, Severity, TOLERANCE_FINDINGS, Verdict};
+use chronik_admin_types::v1::{Finding, FindingCode, HealthReport, Severity, Verdict};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_util::input::seconds;
@@ -122,14 +122,14 @@ impl HealthArgs {
 fn exit_code(health: &HealthReport) -> u8 {
     match health.verdict {
         Verdict::Healthy => 0,
-        _ if health.findings.iter().any(|finding| finding.code == "node_not_serving") => UNREACHABLE,
+        _ if health.findings.iter().any(|finding| finding.code == FindingCode::NodeNotServing) => UNREACHABLE,
         _ => UNHEALTHY,
     }
 }
 
 /// Returns everything that is affected, each object once.
 fn objects(health: &HealthReport) -> Vec<String> {
-    let mut objects: Vec<_> = health.findings.iter().flat_map(|f| f.objects.iter().cloned()).collect();
+    let mut objects: Vec<_> = health.findings.iter().flat_map(Finding::object_texts).collect();
     objects.sort();
     objects.dedup();
     objects
@@ -180,7 +180,7 @@ pub(crate) fn render_findings(
     let mut out = String::new();
     for finding in findings {
         let severity = match finding.severity {
-            Severity::Info if TOLERANCE_FINDINGS.contains(&finding.code.as_str()) => "AT RISK",
+            Severity::Info if finding.code.is_about_tolerance() => "AT RISK",
             Severity::Info => "info",
             Severity::Warning => "WARNING",
             Severity::Critical => "CRITICAL",
@@ -197,7 +197,7 @@ pub(crate) fn render_findings(
             hanging(
                 &mut out,
                 "  affected: ",
-                &format!("{}{more}", folded(&finding.objects).join(", ")),
+                &format!("{}{more}", folded(&finding.object_texts()).join(", ")),
                 width,
             );
         }
@@ -212,7 +212,7 @@ pub(crate) fn render_findings(
 mod tests {
     use super::*;
     use crate::support::table::at_each_width;
-    use chronik_admin_types::v1::Scrubbed;
+    use chronik_admin_types::v1::{Affected, Scrubbed};
 
     #[test]
     fn findings_name_the_reason_the_objects_and_the_next_command() {
@@ -221,7 +221,7 @@ mod tests {
             severity: Severity::Critical,
             message: "1,204 partitions without a leader: nothing is served there until a majority is up"
                 .into(),
-            objects: ["logs-9", "orders-3", "orders-4", "orders-5", "orders-7"].map(str::to_owned).into(),
+            objects: ["logs-9", "orders-3", "orders-4", "orders-5", "orders-7"].map(Affected::other).into(),
             count: 1204,
             since_ms: None,
             next: Some("partition list --state leaderless".into()),
@@ -230,7 +230,7 @@ mod tests {
             code: "node_drained".into(),
             severity: Severity::Info,
             message: "node 2 is drained".into(),
-            objects: vec!["node 2".into()],
+            objects: vec![Affected::node(2)],
             count: 1,
             since_ms: None,
             next: None,

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use chronik_admin_types::v1::{Effect, UNDO, UndoOutcome, UndoRequest, UndoResult};
+use chronik_admin_types::v1::{Effect, Object, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_util::screen::{hanging, width};
@@ -54,8 +54,9 @@ impl UndoArgs {
         request.dry_run = self.change.dry_run;
         let undone = client.send(&UNDO, [id], &request).await?;
         let table = |width| describe(&undone, width) + verdict(&undone);
-        let report =
-            render_response(&self.common, "ChangeUndone", &undone, table, || vec![undone.object.clone()])?;
+        let report = render_response(&self.common, "ChangeUndone", &undone, table, || {
+            vec![undone.object.to_string()]
+        })?;
         let exit_code = if is_incomplete(&undone) { INCOMPLETE } else { 0 };
         Ok(with_hint(Report { exit_code, ..report }, call, &client, &self.common))
     }
@@ -113,7 +114,7 @@ const TABLE: [Column; 3] = [text("VALUE", 0), prose("FROM", 0), prose("TO", 0)];
 
 fn describe(response: &UndoResult, width: Option<u16>) -> String {
     let change = format!("{} at {} UTC", response.action, time::moment(response.at_ms));
-    let mut out = facts(&[("Change", change), ("Object", response.object.clone())]);
+    let mut out = facts(&[("Change", change), ("Object", response.object.to_string())]);
     let cell = |value: &Option<String>| known(value.clone(), |value| value);
     let rows: Vec<_> = response
         .changes
@@ -132,7 +133,7 @@ fn describe(response: &UndoResult, width: Option<u16>) -> String {
         hanging(&mut out, "", &warning, width);
     }
     out += &dependants::render(&response.dependants, width);
-    let topic = response.object.strip_prefix("topic ");
+    let topic = if let Object::Topic(name) = &response.object { Some(name.as_str()) } else { None };
     out + &response.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
 }
 

@@ -154,6 +154,7 @@ mod tests {
             groups: groups.iter().map(|group| (*group).to_owned()).collect(),
             write_age_ms: wrote,
             read_age_ms: read,
+            stands_for_group: None,
         }
     }
 

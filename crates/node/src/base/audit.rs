@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::AuditEntry;
+use chronik_admin_types::v1::{AuditEntry, Object};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 
@@ -35,7 +35,7 @@ pub struct Audit {
     /// Counts the requests that Kafka clients repeat.
     pub counter: Arc<AuditCounter>,
     /// For each client and topic, how many successful deletions of records followed the first one of this minute.
-    deletions: Arc<Mutex<HashMap<(Identity, String), u64>>>,
+    deletions: Arc<Mutex<HashMap<(Identity, Object), u64>>>,
 }
 
 impl Audit {
@@ -44,8 +44,11 @@ impl Audit {
     }
 
     /// Begins the entry of a change that a Kafka client is about to make. [`Audit::end`] completes the entry.
-    pub fn note(&self, by: &Identity, action: &str, mut object: String, dry_run: bool) -> Note {
-        object.truncate(object.floor_char_boundary(MAX_OBJECT));
+    pub fn note(&self, by: &Identity, action: &str, mut object: Object, dry_run: bool) -> Note {
+        let text = object.to_string();
+        if text.len() > MAX_OBJECT {
+            object = text[..text.floor_char_boundary(MAX_OBJECT)].into();
+        }
         self.note_entry(AuditEntry { dry_run, ..entry(by, action, object) })
     }
 
@@ -82,16 +85,16 @@ impl Audit {
     }
 
     /// Counts a request that was rejected before its entry began.
-    pub fn reject(&self, by: &Identity, action: &str, object: String, error: ResponseError) {
+    pub fn reject(&self, by: &Identity, action: &str, object: Object, error: ResponseError) {
         let (by, action) = (by.clone(), action.to_owned());
-        self.counter.note(AuditEvent { by, action, object, result: outcome(Some(error)) });
+        self.counter.note(AuditEvent { by, action, object: object.into(), result: outcome(Some(error)) });
     }
 
     /// Drops the entry and counts the request instead.
     fn count(&self, note: Note, error: Option<ResponseError>) {
         let AuditEntry { principal, host, action, object, .. } = note.withdraw();
         let by = Identity { principal: principal.into(), host: host.into() };
-        self.counter.note(AuditEvent { by, action, object, result: outcome(error) });
+        self.counter.note(AuditEvent { by, action, object: object.into(), result: outcome(error) });
     }
 
     /// Waits for a change that a Kafka client has asked for, and records its result.
@@ -99,7 +102,7 @@ impl Audit {
         &self,
         by: &Identity,
         action: &str,
-        object: String,
+        object: Object,
         dry_run: bool,
         change: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
@@ -111,7 +114,7 @@ impl Audit {
     pub async fn audited_values<T, F: Future<Output = Result<T, Failure>>>(
         &self,
         by: &Identity,
-        (action, object): (&str, String),
+        (action, object): (&str, Object),
         names: Option<Vec<String>>,
         dry_run: bool,
         change: impl FnOnce(Consequences) -> F,
@@ -135,7 +138,7 @@ impl Audit {
         topic: &str,
         deletion: impl Future<Output = Result<i64, Failure>>,
     ) -> Result<i64, ResponseError> {
-        let object = format!("topic {topic}");
+        let object = Object::Topic(topic.to_owned());
         let note = self.note(by, DELETE_RECORDS, object.clone(), false);
         let deleted = deletion.await.map_err(|failure| failure.error);
         if deleted.is_ok() && self.count_repeated_deletion(by, object) {
@@ -147,7 +150,7 @@ impl Audit {
     }
 
     /// Counts a deletion if the client's first one of this minute has an entry already. Returns whether it was counted.
-    fn count_repeated_deletion(&self, by: &Identity, object: String) -> bool {
+    fn count_repeated_deletion(&self, by: &Identity, object: Object) -> bool {
         let (mut deletions, key) = (self.deletions.lock(), (by.clone(), object));
         if let Some(times) = deletions.get_mut(&key) {
             *times += 1;
@@ -176,16 +179,16 @@ impl Audit {
             write(times, "ok", entry(&by, DELETE_RECORDS, object));
         }
         for (AuditEvent { by, action, object, result }, times) in by_event {
-            write(times, &result, entry(&by, &action, object));
+            write(times, &result, entry(&by, &action, object.into()));
         }
         if others > 0 {
-            let object = "further requests of this minute".to_owned();
+            let object = Object::Other("further requests of this minute".to_owned());
             write(others, "various", AuditEntry { object, ..AuditEntry::default() });
         }
     }
 }
 
-fn entry(by: &Identity, action: &str, object: String) -> AuditEntry {
+fn entry(by: &Identity, action: &str, object: Object) -> AuditEntry {
     let (principal, host) = (by.principal.to_string(), by.host.to_string());
     AuditEntry { principal, host, action: action.to_owned(), object, ..AuditEntry::default() }
 }

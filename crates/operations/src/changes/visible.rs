@@ -5,9 +5,6 @@ use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{Effect, GroupLoss, TopicClient};
 use chronik_node::base::caller::Caller;
 
-/// The beginnings of the rows that stand for a group and not for a client.
-const GROUP_ROWS: [&str; 2] = ["dead letters of group ", "Streams application "];
-
 /// Replaces the groups and clients that the caller may not see.
 pub(super) fn hide_dependants(effect: &mut Effect, caller: &Caller) {
     let Some(view) = &caller.view else { return };
@@ -21,11 +18,9 @@ pub(super) fn hide_dependants(effect: &mut Effect, caller: &Caller) {
 /// Replaces the clients that the caller may not see.
 pub(super) fn clients(clients: &mut Vec<TopicClient>, caller: &Caller) {
     let Some(view) = &caller.view else { return };
-    let is_visible = |client: &TopicClient| match &*client.principal {
-        "" => {
-            GROUP_ROWS.iter().filter_map(|it| client.client_id.strip_prefix(it)).any(|it| view.sees_group(it))
-        }
-        principal => view.sees(ResourceType::User, principal),
+    let is_visible = |client: &TopicClient| match &client.stands_for_group {
+        Some(group) => view.sees_group(group),
+        None => !client.principal.is_empty() && view.sees(ResourceType::User, &client.principal),
     };
     let hidden: Vec<_> = clients.extract_if(.., |client| !is_visible(client)).collect();
     for client in clients.iter_mut() {
@@ -39,6 +34,7 @@ pub(super) fn clients(clients: &mut Vec<TopicClient>, caller: &Caller) {
             groups: Vec::new(),
             write_age_ms: hidden.iter().filter_map(|client| client.write_age_ms).min(),
             read_age_ms: hidden.iter().filter_map(|client| client.read_age_ms).min(),
+            stands_for_group: None,
         });
     }
 }

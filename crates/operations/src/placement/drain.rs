@@ -4,7 +4,7 @@
 //! ([`chronik_cluster::leaders`]). The answer lists the moves that are to be expected from what this node knows now.
 
 use chronik_admin_types::BlockedOn;
-use chronik_admin_types::v1::{DrainAnswer, LeadershipMove};
+use chronik_admin_types::v1::{DrainAnswer, LeadershipMove, Object};
 use tokio::time::Instant;
 
 use super::Placement;
@@ -87,7 +87,7 @@ pub(crate) fn relief(
                 } else {
                     "no other replica is in sync on a node that may lead"
                 };
-                let object = format!("{}-{index}", topic.name);
+                let object = Object::Other(format!("{}-{index}", topic.name));
                 relief.blocked_on.push(BlockedOn { object, reason: reason.into() });
             }
         }
@@ -114,7 +114,7 @@ pub(crate) fn returns(
                 let (topic, from) = (topic.name.clone(), Some(led.leader));
                 relief.moves.push(LeadershipMove { topic, partition: index, from, to: node });
             } else {
-                let object = format!("{}-{index}", topic.name);
+                let object = Object::Other(format!("{}-{index}", topic.name));
                 let reason = format!("node {node} is not in sync");
                 relief.blocked_on.push(BlockedOn { object, reason });
             }

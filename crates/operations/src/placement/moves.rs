@@ -1,7 +1,7 @@
 //! Moves a partition to the replicas that an operator names, as an operation.
 
 use chronik_admin_types::ErrorCode::EpochMismatch;
-use chronik_admin_types::v1::MoveReplicasRequest;
+use chronik_admin_types::v1::{MoveReplicasRequest, Object};
 use chronik_admin_types::{BlockedOn, OperationView};
 
 use super::Placement;
@@ -61,7 +61,7 @@ impl Placement {
     /// The nodes that are down, so that the move would have to wait for them.
     fn down_among(&self, replicas: &[BrokerId]) -> Vec<BlockedOn> {
         let down = replicas.iter().filter(|node| !self.context.liveness.is_alive(**node));
-        let blocker = |node| BlockedOn { object: format!("node {node}"), reason: "it is down".into() };
+        let blocker = |node: &i32| BlockedOn { object: Object::Node(*node), reason: "it is down".into() };
         down.map(blocker).collect()
     }
 }

@@ -10,6 +10,7 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
 use super::Placement;
+use chronik_admin_types::v1::Object;
 use chronik_cluster::calls::{Call, Message, Method};
 use chronik_cluster::view::raft_id;
 use chronik_history::{Consequences, redundancy};
@@ -125,7 +126,7 @@ impl Placement {
     ) -> Vec<Result<(), Failure>> {
         let deadline = Instant::now() + timeout;
         let elections = partitions.into_iter().map(|(topic, partition)| {
-            let object = format!("partition {}-{partition}", topic.name);
+            let object = Object::Partition(topic.name.clone(), partition);
             let election = async move {
                 let unknown = || Failure::from(ResponseError::UnknownTopicOrPartition);
                 let group = self.context.group_of(&topic.id, partition).ok_or_else(unknown)?;

@@ -51,7 +51,7 @@ fn an_undrained_node_gets_back_what_it_is_the_preferred_leader_of() {
     let leadership = |group| if group == 3 { led(3, &[3]) } else { led(2, &[1, 2]) };
     let back = returns(&image, 1, leadership, true);
     assert_eq!(back.moves.iter().map(|m| (m.partition, m.to)).collect::<Vec<_>>(), [(0, 1)]);
-    assert_eq!(back.blocked_on.iter().map(|b| b.object.as_str()).collect::<Vec<_>>(), ["orders-2"]);
+    assert_eq!(back.blocked_on.iter().map(|b| b.object.to_string()).collect::<Vec<_>>(), ["orders-2"]);
     assert_eq!(returns(&image, 1, leadership, false).moves, []);
 }
 

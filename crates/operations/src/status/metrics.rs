@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{PartitionState, Severity};
+use chronik_admin_types::v1::PartitionState;
 use chronik_util::blocking;
 
 use super::StatusService;
@@ -124,13 +124,8 @@ impl StatusService {
     }
 
     fn finding_labels(&self) -> Vec<(String, &'static str)> {
-        let label = |severity| match severity {
-            Severity::Info => "info",
-            Severity::Warning => "warning",
-            Severity::Critical => "critical",
-        };
-        let findings = self.past.since.lock().findings();
-        findings.into_iter().map(|(code, severity)| (code, label(severity))).collect()
+        let since = self.past.since.lock();
+        since.findings().into_iter().map(|(code, severity)| (code.to_owned(), severity.name())).collect()
     }
 
     fn rpc_metrics(&self) -> Vec<PeerRpc> {

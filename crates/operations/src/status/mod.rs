@@ -240,9 +240,11 @@ impl StatusService {
     }
 
     /// Polls all nodes that are alive for a report without their Raft groups. Coordinators query the lags of their consumer
-    /// groups to respond, so this costs more if many partitions are read.
+    /// groups to respond, so this costs more if many partitions are read. The reports include the Raft groups while a finding
+    /// depends on them.
     pub(crate) async fn poll_nodes(self: &Arc<Self>) -> NodeReports {
-        self.gather(&NodeReports::new(), true).await.0
+        let without_groups = !self.past.since.lock().awaits_raft_reports();
+        self.gather(&NodeReports::new(), without_groups).await.0
     }
 
     fn compose(&self, collected: &CollectedReports) -> ClusterSnapshot {
@@ -378,6 +380,7 @@ impl StatusService {
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(system_ms()),
             token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
+            lacks_lags: lags.is_none(),
             share_groups: lags.as_ref().map(|lags| share_findings(lags)).unwrap_or_default(),
             stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),
             expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),

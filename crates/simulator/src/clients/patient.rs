@@ -27,8 +27,9 @@ pub async fn wait_for_nodes(session: Session, patience: Duration) -> Vec<String>
 
 /// Whether a finding shows only a fault of the object store. The tasks that delete objects fail with it.
 fn blames_store(finding: &Finding) -> bool {
-    let mut tasks = finding.objects.iter().flat_map(|node| node.split("; "));
-    finding.code.starts_with("archive_")
+    let nodes = finding.object_texts();
+    let mut tasks = nodes.iter().flat_map(|node| node.split("; "));
+    finding.code.as_str().starts_with("archive_")
         || finding.code == "task_failing"
             && tasks.all(|task| task.contains("archive ") && task.contains(": the object store: "))
 }
@@ -36,7 +37,8 @@ fn blames_store(finding: &Finding) -> bool {
 /// Whether a finding shows no fault of the cluster. The simulated groups commit arbitrary offsets, so they can
 /// be stuck.
 pub fn is_harmless(finding: &Finding) -> bool {
-    finding.severity == Severity::Info || matches!(&*finding.code, "stuck_groups" | "share_window_blocked")
+    finding.severity == Severity::Info
+        || matches!(finding.code.as_str(), "stuck_groups" | "share_window_blocked")
 }
 
 async fn wait(
@@ -57,7 +59,7 @@ async fn wait(
         if began.elapsed() > patience {
             let findings = report.map(|report| report.findings).unwrap_or_default();
             let findings: Vec<String> =
-                findings.iter().map(|it| format!("{} {:?}", it.message, it.objects)).collect();
+                findings.iter().map(|it| format!("{} {:?}", it.message, it.object_texts())).collect();
             return vec![format!("The cluster is not healthy after {} s: {findings:?}.", patience.as_secs())];
         }
     }

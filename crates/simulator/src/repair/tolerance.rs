@@ -85,7 +85,7 @@ impl Run {
             return Err(format!("the cluster reports {figure:?}, and tolerates {lowest:?}"));
         }
         let health = views::health(snapshot, &views::nodes(snapshot), &views::partitions(snapshot), None);
-        let has = |code| health.findings.iter().any(|finding| finding.code == code);
+        let has = |code: &str| health.findings.iter().any(|finding| finding.code == code);
         let is_unexplained = is_optimal && lowest[0] == 0 && racks.len() > 1 && !has("too_few_racks");
         if has("rack_tolerance_reduced") == is_optimal || is_unexplained {
             return Err(format!("the findings {:?} do not match the tolerance {lowest:?}", health.findings));

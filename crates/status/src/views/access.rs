@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_metadata::Broker;
 
 use super::health::Findings;
@@ -13,11 +13,10 @@ pub(super) fn about_access(findings: &mut Findings, snapshot: &ClusterSnapshot) 
     about_token_keys(findings, snapshot);
     let problems = snapshot.reports.iter().map(|(node, known)| (node, &known.node.certificate_problems));
     findings.add_listed(
-        "certificate_unusable",
-        Severity::Warning,
+        FindingCode::CertificateUnusable,
         problems
             .filter(|(_, all)| !all.is_empty())
-            .map(|(node, all)| format!("node {node}: {}", all.join("; ")))
+            .map(|(node, all)| Affected::node(*node).with(all.join("; ")))
             .collect(),
         |n| {
             format!("{n} with a certificate that is not valid yet, or with renewed files that cannot be used")
@@ -26,9 +25,8 @@ pub(super) fn about_access(findings: &mut Findings, snapshot: &ClusterSnapshot) 
     );
     let starting = snapshot.reports.iter().filter(|(_, known)| known.node.is_starting);
     findings.add_listed(
-        "node_starting",
-        Severity::Warning,
-        starting.map(|(node, _)| format!("node {node}")).collect(),
+        FindingCode::NodeStarting,
+        starting.map(|(node, _)| Affected::node(*node)).collect(),
         |n| format!("{n} starting, and not serving clients yet"),
         "node list",
     );
@@ -46,9 +44,8 @@ fn about_listeners(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         brokers().map(|broker| (broker.id, lacked_by(broker))).filter(|(_, names)| !names.is_empty());
     let names = Vec::from_iter(brokers().flat_map(lacked_by).collect::<BTreeSet<_>>()).join(" or ");
     findings.add_listed(
-        "listener_missing",
-        Severity::Warning,
-        lacking.map(|(node, names)| format!("node {node}: {}", names.join(", "))).collect(),
+        FindingCode::ListenerMissing,
+        lacking.map(|(node, names)| Affected::node(node).with(names.join(", "))).collect(),
         |n| {
             format!(
                 "{n} without the listener {names}: its clients cannot use the leaders and coordinators there; \
@@ -62,18 +59,17 @@ fn about_listeners(findings: &mut Findings, snapshot: &ClusterSnapshot) {
 fn about_token_keys(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let failures =
         || snapshot.reports.iter().filter_map(|(node, known)| Some((node, known.node.token_keys.as_ref()?)));
-    let mut add = |code, severity, has_keys: bool, effect: &str| {
+    let mut add = |code: FindingCode, has_keys: bool, effect: &str| {
         let affected = failures().filter(|(_, failure)| failure.has_keys == has_keys);
         findings.add_listed(
             code,
-            severity,
-            affected.map(|(node, failure)| format!("node {node}: {}", failure.error)).collect(),
+            affected.map(|(node, failure)| Affected::node(*node).with(&failure.error)).collect(),
             |n| {
                 format!("{n} unable to read the keys for tokens: {effect}; check the JWKS URL and the issuer")
             },
             "node list",
         );
     };
-    add("token_keys_missing", Severity::Critical, false, "every OAUTHBEARER login there fails");
-    add("token_keys_stale", Severity::Warning, true, "tokens signed with a new key are rejected");
+    add(FindingCode::TokenKeysMissing, false, "every OAUTHBEARER login there fails");
+    add(FindingCode::TokenKeysStale, true, "tokens signed with a new key are rejected");
 }

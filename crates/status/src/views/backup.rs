@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::{
-    BackupStatus, Following, NodeBackup, RestoreProgress, Severity, StoppedRestore,
+    Affected, BackupStatus, FindingCode, Following, NodeBackup, RestoreProgress, Severity, StoppedRestore,
 };
 
 use super::health::Findings;
@@ -108,9 +108,8 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
     let versioned =
         snapshot.reports.values().filter_map(|known| known.node.archive.as_ref()).find(|it| it.is_versioned);
     findings.add(
-        "archive_versioned",
-        Severity::Info,
-        versioned.map(|archive| archive.store.clone()).into_iter().collect(),
+        FindingCode::ArchiveVersioned,
+        versioned.map(|archive| Affected::other(&archive.store)).into_iter().collect(),
         |store| format!("versioning is enabled in {store}: deleted data stays there unless a lifecycle rule expires noncurrent versions"),
         "backup status",
     );
@@ -126,10 +125,9 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         }
         _ => None,
     };
-    let behind = nodes.iter().filter_map(|node| Some(format!("node {}: {}", node.node_id, problem(node)?)));
+    let behind = nodes.iter().filter_map(|node| Some(Affected::node(node.node_id).with(problem(node)?)));
     findings.add(
-        "archive_behind",
-        Severity::Warning,
+        FindingCode::ArchiveBehind,
         behind.collect(),
         |n| format!("{n} behind with archiving: retention is paused there until the archive catches up"),
         "backup status",
@@ -139,11 +137,10 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         let restoring = (0..)
             .zip(&topic.partitions)
             .filter(move |(_, partition)| partition.restoring.as_ref().is_some_and(&waits));
-        restoring.map(|(index, _)| name(&topic.name, index))
+        restoring.map(|(index, _)| Affected::partition(&topic.name, index))
     });
     findings.add(
-        "restoring",
-        Severity::Info,
+        FindingCode::Restoring,
         partitions.collect(),
         |n| format!("{n} being restored from the archive: clients wait until the restore completes"),
         "backup status",
@@ -151,9 +148,8 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
     // The later gaps of a standby may be late objects. They count once its lag has grown.
     let stopped = gaps(snapshot).filter(|(_, _, from, gap)| gap.end < from.end);
     findings.add(
-        "restore_stopped",
-        Severity::Critical,
-        stopped.map(|(topic, index, ..)| name(&topic.name, index)).collect(),
+        FindingCode::RestoreStopped,
+        stopped.map(|(topic, index, ..)| Affected::partition(&topic.name, index)).collect(),
         |n| format!("the restore of {n} has stopped at a gap in the archive: repair it, or repeat the restore with --accept-loss"),
         "backup status",
     );
@@ -170,9 +166,8 @@ fn about_the_standby(findings: &mut Findings, snapshot: &ClusterSnapshot) {
                 || archive.followed_ms.is_none_or(|ms| snapshot.taken_at_ms - ms > LATE_MS))
     });
     findings.add(
-        "standby",
-        if stopped.is_some() { Severity::Warning } else { Severity::Info },
-        vec![format!("cluster {cluster}")],
+        (FindingCode::Standby, if stopped.is_some() { Severity::Warning } else { Severity::Info }),
+        vec![Affected::other(format!("cluster {cluster}"))],
         |other| match stopped {
             Some(archive) => format!("this standby of {other} has a problem: {}", archive.follow_trouble),
             None => format!("this is the standby of {other}: writes are rejected until it is promoted"),
@@ -187,9 +182,11 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives = snapshot.reports.iter().filter_map(|(id, known)| Some((id, known.node.archive.as_ref()?)));
     let paused: Vec<_> = archives.filter(|(_, archive)| archive.is_paused).collect();
     findings.add(
-        "archive_paused",
-        if timelines.fork() == Some(Fork::Clone) { Severity::Info } else { Severity::Warning },
-        paused.iter().map(|(id, _)| format!("node {id}")).collect(),
+        (
+            FindingCode::ArchivePaused,
+            if timelines.fork() == Some(Fork::Clone) { Severity::Info } else { Severity::Warning },
+        ),
+        paused.iter().map(|(id, _)| Affected::node(**id)).collect(),
         |_| paused.first().map(|(_, archive)| archive.trouble.clone()).unwrap_or_default(),
         "backup status",
     );
@@ -199,9 +196,8 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             && snapshot.taken_at_ms < earlier.at_ms + FORK_NOTICE_MS
     });
     findings.add(
-        "archive_forked",
-        Severity::Info,
-        left.map(|earlier| earlier.name.clone()).into_iter().collect(),
+        FindingCode::ArchiveForked,
+        left.map(|earlier| Affected::other(&earlier.name)).into_iter().collect(),
         |name| {
             format!(
                 "the archive continues in a new timeline, and the earlier one is kept: if no cluster needs it, \
@@ -218,9 +214,8 @@ fn about_fences(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives = snapshot.reports.values().filter_map(|known| known.node.archive.as_ref());
     let standbys: BTreeSet<_> = recorded.chain(archives.flat_map(|archive| &archive.fenced_by)).collect();
     findings.add(
-        "fenced",
-        Severity::Critical,
-        standbys.into_iter().map(|standby| format!("cluster {standby}")).collect(),
+        FindingCode::Fenced,
+        standbys.into_iter().map(|standby| Affected::other(format!("cluster {standby}"))).collect(),
         |_| {
             "this cluster rejects records, because its standby was promoted: send the clients there, or run \
              chronikctl backup unfence if this cluster is to continue"
@@ -243,18 +238,16 @@ fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives =
         || snapshot.reports.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
     findings.add(
-        "archive_incomplete",
-        Severity::Critical,
-        incomplete_archives(snapshot),
+        FindingCode::ArchiveIncomplete,
+        incomplete_archives(snapshot).into_iter().map(Affected::other).collect(),
         |n| format!("records of {n} are missing from the object store, which had the only copy: consumers stop at the gap"),
         "backup verify",
     );
     let foreign: Vec<_> =
-        archives().filter(|(_, archive)| archive.is_foreign).map(|(id, _)| format!("node {id}")).collect();
+        archives().filter(|(_, archive)| archive.is_foreign).map(|(id, _)| Affected::node(id)).collect();
     if !foreign.is_empty() {
         findings.add(
-            "archive_split",
-            Severity::Critical,
+            FindingCode::ArchiveSplit,
             foreign,
             |n| format!("the object store of {n} is not this cluster's archive: backup and retention are paused there"),
             "backup status",
@@ -270,9 +263,8 @@ fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         .max_by_key(|(_, one)| stores.iter().filter(|(_, other)| is_same(one, other)).count());
     let apart = stores.iter().filter(|(_, ids)| usual.is_some_and(|(_, usual)| !is_same(ids, usual)));
     findings.add(
-        "archive_split",
-        Severity::Critical,
-        apart.map(|(id, _)| format!("node {id}")).collect(),
+        FindingCode::ArchiveSplit,
+        apart.map(|(id, _)| Affected::node(*id)).collect(),
         |n| {
             format!(
                 "the object store of {n} differs from that of the other nodes: no store has a complete backup"

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_admin_types::units::duration;
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 
 use super::health::Findings;
 use crate::ClusterSnapshot;
@@ -20,17 +20,15 @@ pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot)
         snapshot.reports.values().flat_map(|known| &known.node.unsupported_requests).collect();
     let within = duration(UNSUPPORTED_REPORTED.as_secs());
     findings.add(
-        "unsupported_requests",
-        Severity::Warning,
-        requests.into_iter().cloned().collect(),
+        FindingCode::UnsupportedRequests,
+        requests.into_iter().map(Affected::other).collect(),
         |_| format!("clients sent unsupported requests in the last {within}: upgrade them, or configure a newer Kafka version"),
         "health -o wide",
     );
     let rejecting = snapshot.reports.iter().filter(|(_, known)| known.node.rejects_offsets);
     findings.add(
-        "offset_memory_full",
-        Severity::Warning,
-        rejecting.map(|(node, _)| format!("node {node}")).collect(),
+        FindingCode::OffsetMemoryFull,
+        rejecting.map(|(node, _)| Affected::node(*node)).collect(),
         |n| {
             format!(
                 "{n} rejected new committed offsets in the last {within}: delete unused groups, or add memory"
@@ -40,10 +38,11 @@ pub(super) fn about_clients(findings: &mut Findings, snapshot: &ClusterSnapshot)
     );
     let overloaded = snapshot.reports.iter().filter(|(_, known)| known.node.overdue_batches > 0);
     findings.add_listed(
-        "node_overloaded",
-        Severity::Warning,
+        FindingCode::NodeOverloaded,
         overloaded
-            .map(|(node, known)| format!("node {node}: {} overdue", known.node.overdue_batches))
+            .map(|(node, known)| {
+                Affected::node(*node).with(format!("{} overdue", known.node.overdue_batches))
+            })
             .collect(),
         |n| {
             format!(

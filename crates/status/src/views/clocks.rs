@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 
 use super::health::Findings;
 use crate::ClusterSnapshot;
@@ -29,9 +29,8 @@ fn about_skew(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     });
     let Some((reference, offset_ms)) = reference else { return };
     findings.add(
-        "clock_skew",
-        Severity::Warning,
-        skewed(*offset_ms).map(|(node, _)| format!("node {node}")).collect(),
+        FindingCode::ClockSkew,
+        skewed(*offset_ms).map(|(node, _)| Affected::node(*node)).collect(),
         |n| format!("{n} whose clock differs from node {reference}'s by more than {CLOCK_SKEW_MS} ms"),
         "doctor",
     );
@@ -53,6 +52,6 @@ fn about_time_bound(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             epoch.saturating_add(1)
         )
     };
-    let nodes = reports().map(|(node, _)| format!("node {node}")).collect();
-    findings.add("clocks_behind", Severity::Warning, nodes, message, "doctor");
+    let nodes = reports().map(|(node, _)| Affected::node(*node)).collect();
+    findings.add(FindingCode::ClocksBehind, nodes, message, "doctor");
 }

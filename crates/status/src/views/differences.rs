@@ -2,10 +2,9 @@
 
 use std::borrow::Borrow;
 
-use chronik_admin_types::v1::{Difference, PartitionView, Severity};
+use chronik_admin_types::v1::{Affected, Difference, FindingCode, PartitionView, Severity};
 
 use super::health::{Findings, describe};
-use super::partitions::name;
 use super::raft::METADATA_NAME;
 use crate::ClusterSnapshot;
 use crate::messages::DifferenceReport;
@@ -24,11 +23,10 @@ pub(super) fn about_differences(
     partitions: &[impl Borrow<PartitionView>],
 ) {
     let of_metadata = snapshot.led_group(METADATA_GROUP).and_then(|led| led.group.difference.as_ref());
-    let of_metadata = of_metadata.map(|report| (METADATA_NAME.to_owned(), difference(report)));
-    let of_partitions = partitions
-        .iter()
-        .map(Borrow::borrow)
-        .filter_map(|p: &PartitionView| Some((name(&p.topic, p.partition), p.difference.clone()?)));
+    let of_metadata = of_metadata.map(|report| (Affected::other(METADATA_NAME), difference(report)));
+    let of_partitions = partitions.iter().map(Borrow::borrow).filter_map(|p: &PartitionView| {
+        Some((Affected::partition(&p.topic, p.partition), p.difference.clone()?))
+    });
     let (decided, open): (Vec<_>, Vec<_>) =
         of_metadata.into_iter().chain(of_partitions).partition(|(_, difference)| difference.is_decided);
     let (severity, differing, then) = if open.is_empty() {
@@ -37,14 +35,13 @@ pub(super) fn about_differences(
         (Severity::Critical, open, "no majority agrees, so all copies are kept until you choose one")
     };
     let next = match differing.first() {
-        Some((object, _)) if object == METADATA_NAME => format!("raft describe {METADATA_NAME}"),
+        Some((object, _)) if *object == METADATA_NAME => format!("raft describe {METADATA_NAME}"),
         Some((object, _)) => describe(object),
         None => return,
     };
     findings.add(
-        "replicas_differ",
-        severity,
-        differing.iter().map(|(object, difference)| format!("{object}: {}", difference.in_words())).collect(),
+        (FindingCode::ReplicasDiffer, severity),
+        differing.into_iter().map(|(object, difference)| object.with(difference.in_words())).collect(),
         |n| format!("{n} with replicas that differ, although their checksums are valid: {then}"),
         &next,
     );

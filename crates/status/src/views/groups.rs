@@ -1,7 +1,7 @@
 //! Findings about consumer groups and share groups.
 
 use chronik_admin_types::units::{duration, seconds_between};
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_util::CommandLine;
 
 use super::health::Findings;
@@ -19,36 +19,34 @@ fn about_share_groups(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let mut all: Vec<_> = snapshot.reports.values().flat_map(|report| &report.node.share_groups).collect();
     all.sort_by_key(|report| &report.group);
     all.dedup_by(|a, b| a.group == b.group);
-    let mut add = |code, severity, state: &str, command, detail: fn(&ShareGroupReport) -> Option<&String>| {
-        let affected: Vec<_> =
-            all.iter().filter_map(|report| Some((&report.group, detail(report)?))).collect();
-        let subject = match &*affected {
-            [] => return,
-            [(group, _)] => format!("share group {group}"),
-            several => format!("{} share groups", several.len()),
+    let mut add =
+        |code: FindingCode, state: &str, command, detail: fn(&ShareGroupReport) -> Option<&String>| {
+            let affected: Vec<_> =
+                all.iter().filter_map(|report| Some((&report.group, detail(report)?))).collect();
+            let subject = match &*affected {
+                [] => return,
+                [(group, _)] => format!("share group {group}"),
+                several => format!("{} share groups", several.len()),
+            };
+            let objects =
+                affected.iter().map(|(group, detail)| Affected::group(group).with(*detail)).collect();
+            let next = CommandLine::new(command).operand(affected[0].0).to_string();
+            findings.add(code, objects, |_| format!("{subject} {state}"), &next);
         };
-        let objects = affected.iter().map(|(group, detail)| format!("group {group}: {detail}")).collect();
-        let next = CommandLine::new(command).operand(affected[0].0).to_string();
-        findings.add(code, severity, objects, |_| format!("{subject} {state}"), &next);
-    };
     let blocked = "stuck: one unfinished record holds up a full window";
-    add("share_window_blocked", Severity::Warning, blocked, "group describe", |it| {
-        it.blocking_record.as_ref()
-    });
+    add(FindingCode::ShareWindowBlocked, blocked, "group describe", |it| it.blocking_record.as_ref());
     let failing = "cannot write dead letters";
-    add("dead_letters_failing", Severity::Warning, failing, "group describe", |it| {
-        it.dead_letter_error.as_ref()
-    });
+    add(FindingCode::DeadLettersFailing, failing, "group describe", |it| it.dead_letter_error.as_ref());
     let unusable = "would write dead letters to a topic that cannot take them";
-    add("dead_letter_topic_unusable", Severity::Info, unusable, "group describe", |it| {
+    add(FindingCode::DeadLetterTopicUnusable, unusable, "group describe", |it| {
         it.unusable_dead_letter_topic.as_ref().filter(|_| it.dead_letter_error.is_none())
     });
     let uncovered = "would write dead letters that no principal's rights cover";
-    add("dead_letters_uncovered", Severity::Info, uncovered, "group describe", |it| {
+    add(FindingCode::DeadLettersUncovered, uncovered, "group describe", |it| {
         it.uncovered_dead_letters.as_ref()
     });
     let discarded = "discarded records within the last day";
-    add("share_records_discarded", Severity::Info, discarded, "group discarded", |it| it.discarded.as_ref());
+    add(FindingCode::ShareRecordsDiscarded, discarded, "group discarded", |it| it.discarded.as_ref());
 }
 
 /// A group without a consumer does not change the verdict: every finished batch job leaves one behind.
@@ -59,7 +57,7 @@ fn about_stuck(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     all.sort_by_key(|stuck| &stuck.group);
     all.dedup_by(|a, b| a.group == b.group);
     let (stuck, inactive): (Vec<_>, Vec<_>) = all.into_iter().partition(|stuck| stuck.has_consumer);
-    let mut add = |code, severity, groups: Vec<&StuckGroupReport>, state: &str| {
+    let mut add = |code: FindingCode, groups: Vec<&StuckGroupReport>, state: &str| {
         let (subject, next) = match &*groups {
             [one] => (
                 format!("group {}", one.group),
@@ -67,11 +65,11 @@ fn about_stuck(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             ),
             _ => (format!("{} groups", groups.len()), "group list".to_owned()),
         };
-        let objects = groups.iter().map(|one| format!("group {}: {}", one.group, one.partition)).collect();
-        findings.add(code, severity, objects, |_| format!("{subject} {state}"), &next);
+        let objects = groups.iter().map(|one| Affected::group(&one.group).with(&one.partition)).collect();
+        findings.add(code, objects, |_| format!("{subject} {state}"), &next);
     };
-    add("stuck_groups", Severity::Warning, stuck, "stuck: the committed offset is not advancing");
-    add("inactive_groups", Severity::Info, inactive, "with unread records and no member to read them");
+    add(FindingCode::StuckGroups, stuck, "stuck: the committed offset is not advancing");
+    add(FindingCode::InactiveGroups, inactive, "with unread records and no member to read them");
 }
 
 /// Finds consumer groups that will soon lose unread records to retention.
@@ -87,12 +85,15 @@ fn about_expiring(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let object = |one: &&ExpiringReport| {
         let ExpiringReport { group, topic, partitions, records, at_ms } = one;
         let partitions: Vec<String> = partitions.iter().map(|p| name(topic, *p)).collect();
-        format!("group {group}: {records} records of {} ({})", partitions.join(" and "), soon(*at_ms))
+        Affected::group(group).with(format!(
+            "{records} records of {} ({})",
+            partitions.join(" and "),
+            soon(*at_ms)
+        ))
     };
     let records: i64 = expiring.iter().map(|one| one.records).sum();
     findings.add(
-        "unread_records_expire",
-        Severity::Warning,
+        FindingCode::UnreadRecordsExpire,
         expiring.iter().map(object).collect(),
         |_| {
             let by = if let [one] = &*expiring {

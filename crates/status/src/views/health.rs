@@ -3,7 +3,8 @@
 use std::borrow::Borrow;
 
 use chronik_admin_types::v1::{
-    Finding, HealthReport, NodeView, PartitionState, PartitionView, Severity, Verdict,
+    Affected, Finding, FindingCode, HealthReport, NodeView, Object, PartitionState, PartitionView, Severity,
+    Verdict,
 };
 use chronik_admin_types::{NodeState, OperationView};
 use chronik_metadata::{GroupId, LOSS_REPORTED_MS, METADATA_GROUP};
@@ -20,7 +21,6 @@ use super::leader_racks::about_leader_racks;
 use super::limits::about_limits;
 use super::links::about_links;
 use super::membership::about_membership;
-use super::partitions::name;
 use super::policy::about_policy;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
@@ -66,12 +66,11 @@ pub fn health(
     about_limits(&mut findings, snapshot);
     about_links(&mut findings, snapshot);
     if let Some(operation) = running.filter(|op| !op.blocked_on.is_empty()) {
-        let objects = operation.blocked_on.iter().map(|b| b.object.clone()).collect();
+        let objects = operation.blocked_on.iter().map(|b| b.object.clone().into()).collect();
         let next =
             operation.operation_id.map_or("operation list".into(), |id| format!("operation show {id}"));
         findings.add(
-            "operation_blocked",
-            Severity::Warning,
+            FindingCode::OperationBlocked,
             objects,
             |n| format!("the running operation waits for {n}"),
             &next,
@@ -80,7 +79,8 @@ pub fn health(
     let mut findings = findings.0;
     name_cause(&mut findings, nodes, partitions);
     // A lost node comes before the findings that it explains.
-    findings.sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.code != LOST_NODE));
+    findings
+        .sort_by_key(|finding| (std::cmp::Reverse(finding.severity), finding.code != FindingCode::NodeDown));
     let verdict = verdict(findings.first().map(|f| f.severity));
     HealthReport { verdict, since_ms: None, node_id: snapshot.me, findings, scrubbed: None }
 }
@@ -94,64 +94,6 @@ pub(crate) fn verdict(worst: Option<Severity>) -> Verdict {
     }
 }
 
-/// Whether a finding can only be made with the reports of the nodes, or with the running operation.
-pub(crate) fn is_reported_by_nodes(code: &str) -> bool {
-    [
-        "damaged_replicas",
-        "records_refused",
-        "archive_behind",
-        "archive_incomplete",
-        "archive_paused",
-        "archive_split",
-        "archive_versioned",
-        "fenced",
-        "restore_stopped",
-        "disk_full",
-        "disk_low",
-        "clock_skew",
-        "clocks_behind",
-        "certificate_expired",
-        "certificate_expiring",
-        "certificate_unusable",
-        "node_overloaded",
-        "open_ports",
-        "join_rejected",
-        "second_cluster",
-        "operation_blocked",
-        "unread_records_expire",
-        "replicas_differ",
-        "repair_scheduled",
-        "repair_running",
-        "repair_waiting",
-        "link_failing",
-        "link_source_written",
-        "long_transactions",
-        "unsupported_requests",
-        "offset_memory_full",
-        "limit_near",
-        "limit_reached",
-        "stuck_groups",
-        "inactive_groups",
-        "share_window_blocked",
-        "dead_letters_failing",
-        "dead_letters_uncovered",
-        "dead_letter_topic_unusable",
-        "share_records_discarded",
-        "token_keys_missing",
-        "token_keys_stale",
-        "task_failing",
-        "task_hung",
-        "node_panicked",
-        "invariant_violated",
-        "node_starting",
-        "node_not_reporting",
-    ]
-    .contains(&code)
-}
-
-/// The code of the finding that explains findings about partitions.
-const LOST_NODE: &str = "node_down";
-
 /// Adds to the finding about lost nodes how many partitions they affect, and raises its severity to that of the worst
 /// affected partition.
 fn name_cause(findings: &mut [Finding], nodes: &[NodeView], partitions: &[impl Borrow<PartitionView>]) {
@@ -161,13 +103,32 @@ fn name_cause(findings: &mut [Finding], nodes: &[NodeView], partitions: &[impl B
         !matches!(p.state, PartitionState::Healthy | PartitionState::Moving) && lost.iter().any(lacks)
     };
     let explained = partitions.iter().map(Borrow::borrow).filter(is_explained).count();
-    let of_partitions = ["leaderless_partitions", "under_min_isr_partitions", "under_replicated_partitions"];
-    let worst =
-        findings.iter().filter(|f| of_partitions.contains(&f.code.as_str())).map(|f| f.severity).max();
-    if let Some(cause) = findings.iter_mut().find(|f| f.code == LOST_NODE && explained > 0) {
+    let of_partitions = [
+        FindingCode::LeaderlessPartitions,
+        FindingCode::UnderMinIsrPartitions,
+        FindingCode::UnderReplicatedPartitions,
+    ];
+    let worst = findings.iter().filter(|f| of_partitions.contains(&f.code)).map(|f| f.severity).max();
+    if let Some(cause) = findings.iter_mut().find(|f| f.code == FindingCode::NodeDown && explained > 0) {
         let plural = if explained == 1 { "" } else { "s" };
         cause.message = format!("{} ({explained} partition{plural} affected)", cause.message);
         cause.severity = cause.severity.max(worst.unwrap_or(cause.severity));
+    }
+}
+
+/// The code and the severity of a finding.
+pub(super) struct Grade(FindingCode, Severity);
+
+impl From<FindingCode> for Grade {
+    fn from(code: FindingCode) -> Self {
+        let severity = code.severity();
+        Self(code, severity)
+    }
+}
+
+impl From<(FindingCode, Severity)> for Grade {
+    fn from((code, severity): (FindingCode, Severity)) -> Self {
+        Self(code, severity)
     }
 }
 
@@ -176,30 +137,25 @@ pub(super) struct Findings(pub(super) Vec<Finding>);
 
 impl Findings {
     /// Adds a finding, unless `objects` is empty. `message` gets the affected objects in words, such as `node 3` or
-    /// `3 partitions`.
+    /// `3 partitions`. `grade` is a code, or a code and a severity other than its usual one.
     pub(super) fn add(
         &mut self,
-        code: &str,
-        severity: Severity,
-        mut objects: Vec<String>,
+        grade: impl Into<Grade>,
+        mut objects: Vec<Affected>,
         message: impl FnOnce(&str) -> String,
         next: &str,
     ) {
-        if objects.is_empty() {
-            return;
-        }
-        let count = objects.len();
-        let kinds = ["node", "group"];
-        let what = kinds.into_iter().find(|kind| objects[0].starts_with(&format!("{kind} ")));
-        let what = what.unwrap_or("partition");
-        // The object `node 3: 4 replicas` is called `node 3`.
+        let (Grade(code, severity), count) = (grade.into(), objects.len());
         let affected = match &*objects {
-            [one] => one.split(": ").next().unwrap_or(one).to_owned(),
-            _ => format!("{count} {what}s"),
+            [] => return,
+            [one] => one.object.to_string(),
+            [Affected { object: Object::Node(_), .. }, ..] => format!("{count} nodes"),
+            [Affected { object: Object::Group(_), .. }, ..] => format!("{count} groups"),
+            _ => format!("{count} partitions"),
         };
         objects.truncate(NAMED);
         self.0.push(Finding {
-            code: code.to_owned(),
+            code,
             severity,
             message: message(&affected),
             objects,
@@ -213,22 +169,21 @@ impl Findings {
     /// command describes that object instead.
     pub(super) fn add_listed(
         &mut self,
-        code: &str,
-        severity: Severity,
-        objects: Vec<String>,
+        grade: impl Into<Grade>,
+        objects: Vec<Affected>,
         message: impl FnOnce(&str) -> String,
         list: &str,
     ) {
         let next = if let [one] = &*objects { describe(one) } else { list.to_owned() };
-        self.add(code, severity, objects, message, &next);
+        self.add(grade, objects, message, &next);
     }
 }
 
-/// The command that describes an affected object, such as `orders-3` or `node 2: 3 replicas`.
-pub(super) fn describe(object: &str) -> String {
-    match object.strip_prefix("node ") {
-        Some(node) => format!("node describe {}", node.split(':').next().unwrap_or(node)),
-        None => CommandLine::new("partition describe").operand(object).to_string(),
+/// The command that describes an affected node or partition.
+pub(super) fn describe(affected: &Affected) -> String {
+    match &affected.object {
+        Object::Node(id) => format!("node describe {id}"),
+        partition => CommandLine::new("partition describe").operand(partition.name()).to_string(),
     }
 }
 
@@ -241,9 +196,8 @@ fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         };
         let message = |n: &str| format!("{n} is a metadata voter, but {state}");
         findings.add(
-            "voter_unregistered",
-            severity,
-            vec![format!("node {node}")],
+            (FindingCode::VoterUnregistered, severity),
+            vec![Affected::node(*node)],
             message,
             &format!("remove-node {node} --force"),
         );
@@ -257,7 +211,12 @@ fn about_metadata(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         (Severity::Critical, "a majority of the nodes must be up and reach each other")
     };
     let message = |_: &str| format!("no metadata leader: {state}");
-    findings.add("no_metadata_leader", severity, vec![METADATA_NAME.to_owned()], message, "node list");
+    findings.add(
+        (FindingCode::NoMetadataLeader, severity),
+        vec![Affected::other(METADATA_NAME)],
+        message,
+        "node list",
+    );
 }
 
 /// Without a node's report there is no evidence that it is healthy.
@@ -265,9 +224,8 @@ fn about_missing_reports(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let was_polled = !snapshot.reports.is_empty();
     let silent = snapshot.missing.iter().filter(|node| was_polled && snapshot.alive.contains(node));
     findings.add_listed(
-        "node_not_reporting",
-        Severity::Warning,
-        silent.map(|node| format!("node {node}")).collect(),
+        FindingCode::NodeNotReporting,
+        silent.map(|node| Affected::node(*node)).collect(),
         |n| {
             format!(
                 "{n} alive but not reporting: the state of disks, certificates and groups there is unknown"
@@ -285,7 +243,8 @@ pub(super) fn about_partitions(
     let with_state = |state: PartitionState| {
         partitions.iter().map(Borrow::borrow).filter(move |p: &&PartitionView| p.state == state)
     };
-    let in_state = |state| with_state(state).map(|p| name(&p.topic, p.partition)).collect::<Vec<_>>();
+    let in_state =
+        |state| with_state(state).map(|p| Affected::partition(&p.topic, p.partition)).collect::<Vec<_>>();
     let are_catching_up = |state| with_state(state).all(|p| is_catching_up(snapshot, p));
     let leaderless = in_state(PartitionState::Leaderless);
     let (led, unled): (Vec<GroupId>, Vec<GroupId>) = (snapshot.electing.iter())
@@ -299,8 +258,7 @@ pub(super) fn about_partitions(
         (Severity::Critical, "without a leader: unavailable until a majority of the replicas is up")
     };
     findings.add_listed(
-        "leaderless_partitions",
-        severity,
+        (FindingCode::LeaderlessPartitions, severity),
         leaderless,
         |n| format!("{n} {state}"),
         "partition list --state leaderless",
@@ -314,15 +272,13 @@ pub(super) fn about_partitions(
         (Severity::Critical, "")
     };
     findings.add_listed(
-        "under_min_isr_partitions",
-        severity,
+        (FindingCode::UnderMinIsrPartitions, severity),
         under_min_isr,
         |n| format!("{n} below min.insync.replicas: writes with acks=all are rejected{until}"),
         "partition list --state under_min_isr",
     );
     findings.add_listed(
-        "under_replicated_partitions",
-        Severity::Warning,
+        FindingCode::UnderReplicatedPartitions,
         in_state(PartitionState::UnderReplicated),
         |n| format!("{n} with an out-of-sync replica"),
         "partition list --state under_replicated",
@@ -353,19 +309,17 @@ pub(super) fn about_losses(
     };
     let metadata = snapshot.image.recovered_from().filter(|(_, at_ms)| is_recent(*at_ms));
     findings.add(
-        "recovered_metadata",
-        Severity::Info,
-        metadata.iter().map(|(node, _)| format!("node {node}")).collect(),
+        FindingCode::RecoveredMetadata,
+        metadata.iter().map(|(node, _)| Affected::node(*node)).collect(),
         |_| format!("the metadata was recovered from one node after {cause}: recent changes may be missing"),
         "topic list",
     );
     let is_reported = |p: &&PartitionView| p.recovered.as_ref().is_some_and(|r| is_recent(r.at_ms));
     let recovered: Vec<&PartitionView> = partitions.iter().map(Borrow::borrow).filter(is_reported).collect();
-    let next = recovered.first().map(|p| describe(&name(&p.topic, p.partition)));
+    let next = recovered.first().map(|p| describe(&Affected::partition(&p.topic, p.partition)));
     findings.add(
-        "recovered_partitions",
-        Severity::Info,
-        recovered.iter().map(|p| name(&p.topic, p.partition)).collect(),
+        FindingCode::RecoveredPartitions,
+        recovered.iter().map(|p| Affected::partition(&p.topic, p.partition)).collect(),
         |n| format!("{n} recovered from one replica after {cause}: acknowledged records may be missing"),
         &next.unwrap_or_default(),
     );
@@ -388,16 +342,15 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
             format!("lost contact with {n}: restart, or remove if permanently lost")
         }
     };
-    findings.add_listed("node_down", Severity::Warning, down, message, "node list");
-    let damaged: Vec<String> = snapshot
+    findings.add_listed(FindingCode::NodeDown, down, message, "node list");
+    let damaged: Vec<_> = snapshot
         .reports
         .iter()
         .filter(|(_, known)| known.node.damaged > 0)
-        .map(|(node, known)| format!("node {node}: {} replicas", known.node.damaged))
+        .map(|(node, known)| Affected::node(*node).with(format!("{} replicas", known.node.damaged)))
         .collect();
     findings.add_listed(
-        "damaged_replicas",
-        Severity::Critical,
+        FindingCode::DamagedReplicas,
         damaged,
         |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log. Other replicas rebuild them; `recover` lists the partitions where they cannot"),
         "node list",
@@ -410,15 +363,13 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     let expires_within =
         |n: &NodeView, ms: i64| n.certificate_expires_ms.is_some_and(|at| at < snapshot.taken_at_ms + ms);
     findings.add(
-        "certificate_expired",
-        Severity::Critical,
+        FindingCode::CertificateExpired,
         named(members().filter(|n| expires_within(n, 0)).collect()),
         |n| format!("{n} with an expired certificate: clients and nodes that check it refuse to connect"),
         "doctor",
     );
     findings.add(
-        "certificate_expiring",
-        Severity::Warning,
+        FindingCode::CertificateExpiring,
         named(members().filter(|n| expires_within(n, RENEW_WITHIN_MS) && !expires_within(n, 0)).collect()),
         |n| format!("{n} with a certificate that expires within {} days", RENEW_WITHIN_MS / 86_400_000),
         "doctor",
@@ -426,36 +377,33 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     let newest =
         members().map(|n| n.version.as_str()).max_by_key(|v| numbers(v)).unwrap_or_default().to_owned();
     findings.add_listed(
-        "version_mismatch",
-        Severity::Info,
+        FindingCode::VersionMismatch,
         named(members().filter(|n| n.version != newest).collect()),
         |n| format!("{n} not running the newest version, {newest}"),
         "node list",
     );
     // This need not be a member: the address may only be in the configuration, for a node that has not joined.
     findings.add(
-        "wrong_answer",
-        Severity::Info,
-        snapshot.wrong_responses.iter().map(|(node, what)| format!("node {node}: {what}")).collect(),
+        FindingCode::WrongAnswer,
+        snapshot.wrong_responses.iter().map(|(node, what)| Affected::node(*node).with(what)).collect(),
         |n| format!("{n} whose address is in use by a process that is not part of the cluster"),
         "node list",
     );
     let open = snapshot.reports.iter().filter(|(_, known)| !known.node.open_ports.is_empty());
     findings.add(
-        "open_ports",
-        Severity::Info,
-        open.map(|(node, known)| format!("node {node}: {}", known.node.open_ports.join(", "))).collect(),
+        FindingCode::OpenPorts,
+        open.map(|(node, known)| Affected::node(*node).with(known.node.open_ports.join(", "))).collect(),
         |n| format!("{n} with ports open to other hosts without TLS or authentication; if intended, set insecure = true"),
         "cert create",
     );
     let drained: Vec<&NodeView> = members().filter(|n| n.drained).collect();
     let next = drained.first().map(|n| format!("node undrain {}", n.node_id)).unwrap_or_default();
     let message = |n: &str| format!("{n} drained: no partition leaders are placed there");
-    findings.add("node_drained", Severity::Info, named(drained), message, &next);
+    findings.add(FindingCode::NodeDrained, named(drained), message, &next);
 }
 
-fn named(nodes: Vec<&NodeView>) -> Vec<String> {
-    nodes.iter().map(|n| format!("node {}", n.node_id)).collect()
+fn named(nodes: Vec<&NodeView>) -> Vec<Affected> {
+    nodes.iter().map(|n| Affected::node(n.node_id)).collect()
 }
 
 /// The parts of a version, to compare them as numbers.

@@ -1,10 +1,9 @@
 //! The finding about partitions whose preferred leader cannot be in a rack that their topic prefers.
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_metadata::{LEADER_RACKS, leader_racks};
 
 use super::health::Findings;
-use super::partitions::name;
 use crate::ClusterSnapshot;
 
 pub(super) fn about_leader_racks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
@@ -16,7 +15,7 @@ pub(super) fn about_leader_racks(findings: &mut Findings, snapshot: &ClusterSnap
             // The controller reorders the replicas of the others.
             let eligible = if partition.has_pinned_leader() { 1 } else { usize::MAX };
             if !partition.target().iter().take(eligible).any(|replica| candidates.contains(&replica.broker)) {
-                misplaced.push(name(&topic.name, index));
+                misplaced.push(Affected::partition(&topic.name, index));
             }
         }
     }
@@ -26,5 +25,5 @@ pub(super) fn about_leader_racks(findings: &mut Findings, snapshot: &ClusterSnap
         ("no replica is there, or an operator chose the leader", "rebalance")
     };
     let message = |n: &str| format!("{n} led outside {LEADER_RACKS}: {cause}");
-    findings.add("leader_racks_unmet", Severity::Info, misplaced, message, next);
+    findings.add(FindingCode::LeaderRacksUnmet, misplaced, message, next);
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_limits::{self as limits, Limit};
 
 use super::health::Findings;
@@ -12,10 +12,10 @@ pub(super) fn about_limits(findings: &mut Findings, snapshot: &ClusterSnapshot) 
     let (objects, message) = describe(snapshot, true, |it| {
         format!("the limit {} is reached, so {}: {}", it.name, it.effect, it.remedy)
     });
-    findings.add("limit_reached", Severity::Warning, objects, |_| message, "health -o wide");
+    findings.add(FindingCode::LimitReached, objects, |_| message, "health -o wide");
     let (objects, message) =
         describe(snapshot, false, |it| format!("most of the limit {} is used: {}", it.name, it.remedy));
-    findings.add("limit_near", Severity::Info, objects, |_| message, "health -o wide");
+    findings.add(FindingCode::LimitNear, objects, |_| message, "health -o wide");
 }
 
 /// Returns the usage on each node, and one sentence for each limit.
@@ -23,11 +23,12 @@ fn describe(
     snapshot: &ClusterSnapshot,
     is_reached: bool,
     sentence: fn(&Limit) -> String,
-) -> (Vec<String>, String) {
+) -> (Vec<Affected>, String) {
     let (mut objects, mut sentences) = (Vec::new(), BTreeSet::new());
     for (node, known) in &snapshot.reports {
         for usage in known.node.limits.iter().filter(|usage| usage.is_reached == is_reached) {
-            objects.push(format!("node {node}: {} {} of {}", usage.name, usage.used, usage.max));
+            objects
+                .push(Affected::node(*node).with(format!("{} {} of {}", usage.name, usage.used, usage.max)));
             // A newer node may have further limits.
             let limit = limits::ALL.iter().copied().find(|limit| limit.name == usage.name);
             sentences.insert(limit.map_or_else(|| format!("see the limit {}", usage.name), sentence));

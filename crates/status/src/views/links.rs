@@ -1,12 +1,11 @@
 //! The findings about cluster links: their lag, their faults, and producers that still write to a source.
 
 use chronik_admin_types::units::{count, duration};
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode, Object};
 use chronik_metadata::link::{FaultKind, Link};
 use chronik_util::CommandLine;
 
 use super::health::Findings;
-use super::partitions::name;
 use crate::{ClusterSnapshot, LinkReadiness, LinkReport};
 
 pub(super) fn about_links(findings: &mut Findings, snapshot: &ClusterSnapshot) {
@@ -18,47 +17,46 @@ pub(super) fn about_links(findings: &mut Findings, snapshot: &ClusterSnapshot) {
         about_faults(findings, snapshot, link, &describe);
         let failing =
             reports.iter().flat_map(|report| &report.failing).filter_map(|group| image.partition(*group));
-        let mut failing: Vec<_> = failing.map(|(topic, index, _)| name(&topic.name, index)).collect();
+        let mut failing: Vec<_> =
+            failing.map(|(topic, index, _)| Affected::partition(&topic.name, index)).collect();
         if let Some(error) = reports.iter().map(|report| &report.error).find(|error| !error.is_empty()) {
             if failing.is_empty() {
-                failing.push(format!("link {}", link.name));
+                failing.push(Object::Link(link.name.clone()).into());
             }
             let message =
                 |_: &str| format!("link {} cannot copy everything, and keeps trying: {error}", link.name);
-            findings.add("link_failing", Severity::Warning, failing, message, &describe);
+            findings.add(FindingCode::LinkFailing, failing, message, &describe);
         }
         findings.add(
-            "link_source_written",
-            Severity::Critical,
-            reports.iter().flat_map(|report| &report.written).cloned().collect(),
+            FindingCode::LinkSourceWritten,
+            reports.iter().flat_map(|report| &report.written).map(Affected::other).collect(),
             |n| format!("the source of link {} has records of {n} that were not copied before the promotion: a producer may still write there", link.name),
             &describe,
         );
         let summary = |_: &str| summary(snapshot, link, &reports);
-        findings.add("link", Severity::Info, vec![format!("link {}", link.name)], summary, &describe);
+        findings.add(FindingCode::Link, vec![Object::Link(link.name.clone()).into()], summary, &describe);
     }
     let unlinked = image.linked_topics().filter(|(_, linked)| image.link(&linked.link).is_none());
-    let unlinked: Vec<_> = unlinked.map(|(topic, _)| format!("topic {}", topic.name)).collect();
+    let unlinked: Vec<_> = unlinked.map(|(topic, _)| Object::Topic(topic.name.clone()).into()).collect();
     let topics = count(unlinked.len() as u64, "topic");
     let message = |_: &str| format!("{topics} of a deleted link will be read-only until promoted or deleted");
-    findings.add("link_deleted", Severity::Info, unlinked, message, "link list");
+    findings.add(FindingCode::LinkDeleted, unlinked, message, "link list");
 }
 
 fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link, describe: &str) {
-    let with = |wanted: fn(FaultKind) -> bool| -> Vec<String> {
+    let with = |wanted: fn(FaultKind) -> bool| -> Vec<Affected> {
         let of_topics = snapshot.image.copied_by(link.id).flat_map(|(topic, linked)| {
             linked
                 .faults
                 .iter()
                 .filter(move |fault| wanted(fault.kind))
-                .map(|fault| name(&topic.name, fault.partition))
+                .map(|fault| Affected::partition(&topic.name, fault.partition))
         });
         of_topics.collect()
     };
     let link = &link.name;
     findings.add(
-        "link_stopped",
-        Severity::Warning,
+        FindingCode::LinkStopped,
         with(|kind| kind.stops() && kind != FaultKind::Undecided),
         |n| {
             format!(
@@ -68,8 +66,7 @@ fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link
         describe,
     );
     findings.add(
-        "link_stopped",
-        Severity::Warning,
+        FindingCode::LinkStopped,
         with(|kind| kind == FaultKind::Undecided),
         |n| {
             format!(
@@ -80,22 +77,19 @@ fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link
         describe,
     );
     findings.add(
-        "link_restored",
-        Severity::Warning,
+        FindingCode::LinkRestored,
         with(|kind| kind == FaultKind::Restored),
         |n| format!("link {link} continues {n} from a backup, which may lack records"),
         &CommandLine::new("link verify").operand(link).to_string(),
     );
     findings.add(
-        "link_overtaken",
-        Severity::Warning,
+        FindingCode::LinkOvertaken,
         with(|kind| kind == FaultKind::Overtaken),
         |n| format!("the source deleted records of {n} before link {link} had copied them; link resume clears this finding"),
         describe,
     );
     findings.add(
-        "link_unverified",
-        Severity::Warning,
+        FindingCode::LinkUnverified,
         with(|kind| kind == FaultKind::Unverified),
         |n| {
             format!(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 
 use super::health::Findings;
 use crate::ClusterSnapshot;
@@ -12,18 +12,16 @@ pub(super) fn about_membership(findings: &mut Findings, snapshot: &ClusterSnapsh
     let rejected = snapshot.reports.values().flat_map(|report| &report.node.rejected_nodes);
     let rejected: BTreeMap<_, _> = rejected.map(|node| (node.id, &node.description)).collect();
     findings.add(
-        "join_rejected",
-        Severity::Info,
-        rejected.iter().map(|(node, description)| format!("node {node}: {description}")).collect(),
+        FindingCode::JoinRejected,
+        rejected.iter().map(|(node, description)| Affected::node(*node).with(*description)).collect(),
         |n| format!("{n} with an empty data directory that the cluster has not admitted"),
         "node list",
     );
     let called = snapshot.reports.iter().filter(|(_, report)| !report.node.foreign_callers.is_empty());
     findings.add(
-        "second_cluster",
-        Severity::Critical,
+        FindingCode::SecondCluster,
         called
-            .map(|(node, report)| format!("node {node}: called by {}", report.node.foreign_callers.join(", ")))
+            .map(|(node, report)| Affected::node(*node).with(format!("called by {}", report.node.foreign_callers.join(", "))))
             .collect(),
         |n| {
             format!(

@@ -1,6 +1,6 @@
 //! Findings about the cluster's policy: nodes whose configuration differs from it, or that cannot follow it.
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode, Severity};
 use chronik_config::policy::{Setting, Value};
 use chronik_metadata::{Broker, BrokerId, Divergence};
 
@@ -25,10 +25,11 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
                 for (own, is_kept) in [(kept, true), (ignored, false)] {
                     let next =
                         format!("config view {} --show-origin", own.first().map_or(0, |(node, _)| *node));
-                    let nodes =
-                        own.into_iter().map(|(node, own)| format!("node {node}: {name} is {}", text(own)));
+                    let nodes = own
+                        .into_iter()
+                        .map(|(node, own)| Affected::node(node).with(format!("{name} is {}", text(own))));
                     let message = |n: &str| difference(setting, &in_force, n, is_kept, &others);
-                    findings.add("policy_differs", Severity::Warning, nodes.collect(), message, &next);
+                    findings.add(FindingCode::PolicyDiffers, nodes.collect(), message, &next);
                 }
             }
             Divergence::Removed => {
@@ -38,13 +39,13 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
                     )
                 };
                 let next = format!("config unset {name}");
-                findings.add("policy_unconfirmed", Severity::Warning, vec![name.to_owned()], message, &next);
+                findings.add(FindingCode::PolicyUnconfirmed, vec![Affected::other(name)], message, &next);
             }
         }
     }
     let unable = |setting| {
         let brokers = image.brokers().values().filter(|broker| broker.unmet_policy.contains(&setting));
-        brokers.map(|Broker { id, .. }| format!("node {id}")).collect()
+        brokers.map(|Broker { id, .. }| Affected::node(*id)).collect()
     };
     let message = |n: &str| {
         format!(
@@ -55,13 +56,18 @@ pub(super) fn about_policy(findings: &mut Findings, snapshot: &ClusterSnapshot) 
     let closed =
         image.brokers().values().find(|broker| broker.unmet_policy.contains(&Setting::RequiredLogins));
     let next = format!("config view {} --show-origin", closed.map_or(0, |broker| broker.id));
-    findings.add("policy_unmet", Severity::Critical, unable(Setting::RequiredLogins), message, &next);
+    findings.add(FindingCode::PolicyUnmet, unable(Setting::RequiredLogins), message, &next);
     let message = |n: &str| {
         format!(
             "{n} without the cluster's object store, and so without leaderships: configure it there, and restart"
         )
     };
-    findings.add("policy_unmet", Severity::Warning, unable(Setting::ObjectStore), message, "backup status");
+    findings.add(
+        (FindingCode::PolicyUnmet, Severity::Warning),
+        unable(Setting::ObjectStore),
+        message,
+        "backup status",
+    );
 }
 
 /// Describes how the configuration of the nodes differs from the value in force, and the remedy.

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_metadata::{BrokerId, Partition};
 use chronik_raft::liveness::{Condition, Impairment};
 
 use super::health::Findings;
-use super::partitions::{each, name};
+use super::partitions::each;
 use super::volumes::with_volumes;
 use crate::ClusterSnapshot;
 
 pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot) {
-    let mut add = |code: &str, objects: Vec<String>, what: &str| {
-        findings.add_listed(code, Severity::Warning, objects, |n| format!("{n} {what}"), "node list");
+    let mut add = |code: FindingCode, objects: Vec<Affected>, what: &str| {
+        findings.add_listed(code, objects, |n| format!("{n} {what}"), "node list");
     };
     let nodes = |is_affected: &dyn Fn(&Condition) -> bool| {
         let affected = snapshot.conditions.iter().filter(|(_, condition)| is_affected(condition));
-        affected.map(|(node, _)| format!("node {node}")).collect()
+        affected.map(|(node, _)| Affected::node(*node)).collect()
     };
     let impaired = |impairment| {
         let affected = snapshot.conditions.iter().filter(|(_, it)| it.impairment == Some(impairment));
@@ -25,46 +25,45 @@ pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot
         affected.map(|(node, _)| with_volumes(snapshot, *node, |it| is_of_disk && it.has_wal)).collect()
     };
     add(
-        "disk_stalled",
+        FindingCode::DiskStalled,
         impaired(Impairment::DiskStalled),
         "with a stalled disk: flushes do not complete; check the disk",
     );
     add(
-        "disk_slow",
+        FindingCode::DiskSlow,
         impaired(Impairment::DiskSlow),
         "with a disk that is much slower than the others: check the disk",
     );
     add(
-        "commits_slow",
+        FindingCode::CommitsSlow,
         nodes(&|condition| condition.performance.has_slow_commits),
         "much slower to commit and to reach than the others: check the network and the CPU",
     );
     add(
-        "thread_blocked",
+        FindingCode::ThreadBlocked,
         impaired(Impairment::ThreadBlocked),
         "with a blocked thread: check the CPU, memory and disk, or restart",
     );
     add(
-        "commits_stuck",
+        FindingCode::CommitsStuck,
         nodes(&|condition| condition.has_stuck_groups),
         "gave up leaderships that stopped committing for an unknown cause: see the node's log",
     );
     add(
-        "wal_port_unreachable",
+        FindingCode::WalPortUnreachable,
         cuts(snapshot, |condition| &condition.bulk_cuts),
         "cut off from other nodes on the wal port: check the firewall and the network",
     );
     add(
-        "raft_port_unreachable",
+        FindingCode::RaftPortUnreachable,
         cuts(snapshot, |condition| &condition.control_cuts),
         "running, but cut off from other nodes on the raft port: check the firewall and the network",
     );
     if snapshot.conditions.values().any(Condition::obstructs_replication) {
         let blocked = each(snapshot).filter(|(_, _, partition)| is_blocked(snapshot, partition));
         findings.add_listed(
-            "blocked_partitions",
-            Severity::Critical,
-            blocked.map(|(topic, index, _)| name(&topic.name, index)).collect(),
+            FindingCode::BlockedPartitions,
+            blocked.map(|(topic, index, _)| Affected::partition(&topic.name, index)).collect(),
             |n| format!("{n} unable to commit: too many replicas are stalled or cut off from the leader"),
             "node list",
         );
@@ -72,7 +71,7 @@ pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot
 }
 
 /// Lists each cut connection under that one of its two nodes which has more of them.
-fn cuts(snapshot: &ClusterSnapshot, peers: fn(&Condition) -> &[BrokerId]) -> Vec<String> {
+fn cuts(snapshot: &ClusterSnapshot, peers: fn(&Condition) -> &[BrokerId]) -> Vec<Affected> {
     let all = || snapshot.conditions.iter().flat_map(|(from, c)| peers(c).iter().map(|to| (*from, *to)));
     let mut counts = BTreeMap::<BrokerId, usize>::new();
     for node in all().flat_map(<[BrokerId; 2]>::from) {
@@ -87,7 +86,7 @@ fn cuts(snapshot: &ClusterSnapshot, peers: fn(&Condition) -> &[BrokerId]) -> Vec
         };
         by_node.entry(node).or_default().push(peer);
     }
-    by_node.iter().map(|(node, peers)| format!("node {node}: {}", peers.join(", "))).collect()
+    by_node.iter().map(|(node, peers)| Affected::node(*node).with(peers.join(", "))).collect()
 }
 
 /// Whether the partition has a leader whose entries reach the disks of no majority.
@@ -116,7 +115,11 @@ mod tests {
     fn found(snapshot: ClusterSnapshot) -> Vec<String> {
         let mut findings = Findings::default();
         about_progress(&mut findings, &snapshot);
-        findings.0.iter().map(|finding| format!("{}: {}", finding.code, finding.objects.join("; "))).collect()
+        findings
+            .0
+            .iter()
+            .map(|finding| format!("{}: {}", finding.code, finding.object_texts().join("; ")))
+            .collect()
     }
 
     fn stalled() -> Condition {

@@ -1,10 +1,9 @@
 //! Findings about read replicas. No write depends on them, so none is critical.
 
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_metadata::{Partition, READ_REPLICA_RACKS, read_racks};
 
 use super::health::{Findings, describe};
-use super::partitions::name;
 use crate::ClusterSnapshot;
 
 pub(super) fn about_read_replicas(findings: &mut Findings, snapshot: &ClusterSnapshot) {
@@ -17,21 +16,19 @@ pub(super) fn about_read_replicas(findings: &mut Findings, snapshot: &ClusterSna
         let racks = read_racks(&topic.config);
         let has_empty_rack = racks.iter().any(|rack| snapshot.image.brokers_in(rack).next().is_none());
         for (index, partition) in (0..).zip(&topic.partitions).filter(|_| !racks.is_empty()) {
-            behind.extend(is_behind(partition).then(|| name(&topic.name, index)));
-            unplaced.extend(has_empty_rack.then(|| name(&topic.name, index)));
+            behind.extend(is_behind(partition).then(|| Affected::partition(&topic.name, index)));
+            unplaced.extend(has_empty_rack.then(|| Affected::partition(&topic.name, index)));
         }
     }
-    let next = behind.first().map(|partition| describe(partition)).unwrap_or_default();
+    let next = behind.first().map(describe).unwrap_or_default();
     findings.add(
-        "read_replicas_behind",
-        Severity::Warning,
+        FindingCode::ReadReplicasBehind,
         behind,
         |n| format!("{n} with an out-of-sync read replica: consumers in its rack read from the leader"),
         &next,
     );
     findings.add(
-        "read_rack_empty",
-        Severity::Info,
+        FindingCode::ReadRackEmpty,
         unplaced,
         |n| format!("{n} without a read replica: {READ_REPLICA_RACKS} names a rack that has no node"),
         "node list",

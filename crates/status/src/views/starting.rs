@@ -8,7 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::v1::{HealthReport, Severity, Verdict};
+use chronik_admin_types::v1::{Affected, FindingCode, HealthReport, Verdict};
 use chronik_metadata::{BrokerId, listed};
 
 use super::health::Findings;
@@ -110,12 +110,12 @@ pub fn diagnose(me: BrokerId, start: &Start) -> HealthReport {
     }
     sentences.extend(advice(&start.nodes));
     let missing = start.nodes.iter().filter_map(|(id, state)| match state {
-        NodeState::Missing(_, reason) => Some(format!("node {id}: {reason}")),
+        NodeState::Missing(_, reason) => Some(Affected::node(*id).with(reason)),
         NodeState::Marked | NodeState::Running { .. } => None,
     });
-    let objects = [format!("node {me}")].into_iter().chain(missing).collect();
+    let objects = [Affected::node(me)].into_iter().chain(missing).collect();
     let mut findings = Findings::default();
-    findings.add("node_not_serving", Severity::Critical, objects, |_| sentences.join(". "), "health --wait");
+    findings.add(FindingCode::NodeNotServing, objects, |_| sentences.join(". "), "health --wait");
     HealthReport {
         verdict: Verdict::Critical,
         since_ms: None,

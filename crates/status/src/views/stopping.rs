@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use chronik_admin_types::v1::{CanStop, CanStopNodes, FaultTolerance, Severity};
+use chronik_admin_types::v1::{Affected, CanStop, CanStopNodes, FaultTolerance, FindingCode, Object};
 use chronik_config::policy::Setting;
 
 use super::health::Findings;
-use super::partitions::{each, name};
+use super::partitions::each;
 use super::raft::METADATA_NAME;
 use super::tolerance::{redundancy_remedy, required_replicas};
 use crate::{ClusterSnapshot, FollowerReport};
@@ -86,40 +86,41 @@ impl Rest<'_> {
             !leaderships.contains_key(&METADATA_GROUP) || self.has_caught_up(METADATA_GROUP, *b)
         };
         let left = self.up(&voters).filter(in_sync).count();
-        let what = vec![METADATA_NAME.to_owned()];
+        let what = vec![Affected::other(METADATA_NAME)];
         if leader.is_none() {
             let message = "no metadata leader: this node's state may be stale";
-            findings.add("no_metadata_leader", Severity::Critical, what, |_| message.into(), "node list");
+            findings.add(FindingCode::NoMetadataLeader, what, |_| message.into(), "node list");
         } else if voters.iter().any(|b| self.stops(*b)) && left < majority(voters.len()) {
             let message = format!(
                 "the metadata would have no leader: {left} of its {} voters would be up and in sync",
                 voters.len()
             );
-            findings.add("no_metadata_leader", Severity::Critical, what, |_| message, "node list");
+            findings.add(FindingCode::NoMetadataLeader, what, |_| message, "node list");
         }
     }
 
     fn about_partitions(self, findings: &mut Findings) {
         let held = each(self.snapshot).filter(|(_, _, p)| p.replicas.iter().any(|r| self.stops(r.broker)));
-        let judged: Vec<_> =
-            held.map(|(topic, index, p)| (self.left(topic, p), topic, name(&topic.name, index), p)).collect();
-        let mut add = |what: Left, code: &str, message: &str| {
+        let judged: Vec<_> = held
+            .map(|(topic, index, p)| (self.left(topic, p), topic, Affected::partition(&topic.name, index), p))
+            .collect();
+        let mut add = |what: Left, code: FindingCode, message: &str| {
             let hit: Vec<_> = judged.iter().filter(|(left, ..)| *left == what).collect();
             // If waiting does not help for a partition, the command that does is suggested first.
             let remedy = hit.iter().find_map(|(_, topic, _, p)| self.remedy(topic, p));
             let next = remedy.unwrap_or_else(|| self.wait());
             let objects = hit.iter().map(|(_, _, name, _)| name.clone()).collect();
-            findings.add(code, Severity::Critical, objects, |n| format!("{n} would {message}"), &next);
+            findings.add(code, objects, |n| format!("{n} would {message}"), &next);
         };
-        add(Left::NoLeader, "leaderless_partitions", "have no leader and be unavailable");
+        add(Left::NoLeader, FindingCode::LeaderlessPartitions, "have no leader and be unavailable");
         add(
             Left::TooFewInSync,
-            "under_min_isr_partitions",
+            FindingCode::UnderMinIsrPartitions,
             "have too few in-sync replicas: acks=all would be rejected",
         );
         add(
             Left::DiskFull,
-            "records_refused",
+            FindingCode::RecordsRefused,
             "reject records: the disks of the other replicas are nearly full",
         );
         for (name, clients) in [(CONSUMER_OFFSETS, "groups"), (TRANSACTION_STATE, "transactions")] {
@@ -131,7 +132,7 @@ impl Rest<'_> {
                 hit.iter().find_map(|(_, topic, _, p)| self.remedy(topic, p)).unwrap_or_else(|| self.wait());
             let objects = hit.iter().map(|(_, _, name, _)| name.clone()).collect();
             let message = |n: &str| format!("the {clients} in {n} would have no working coordinator");
-            findings.add("coordinators_unavailable", Severity::Critical, objects, message, &next);
+            findings.add(FindingCode::CoordinatorsUnavailable, objects, message, &next);
         }
     }
 
@@ -198,9 +199,8 @@ impl Rest<'_> {
         let uses = |p: &Partition| p.replicas.iter().chain(p.target()).any(|r| self.stops(r.broker));
         let moving = each(self.snapshot).filter(|(_, _, p)| p.moving.is_some() && uses(p));
         findings.add(
-            "moving_partitions",
-            Severity::Warning,
-            moving.map(|(topic, index, _)| name(&topic.name, index)).collect(),
+            FindingCode::MovingPartitions,
+            moving.map(|(topic, index, _)| Affected::partition(&topic.name, index)).collect(),
             |n| format!("{n} being moved to or from the node"),
             &self.wait(),
         );
@@ -209,9 +209,8 @@ impl Rest<'_> {
         let running = running.filter(|o| !matches!(o.kind, OperationKind::MoveReplicas { .. }));
         if let Some(operation) = running {
             findings.add(
-                "operation_running",
-                Severity::Warning,
-                vec![format!("operation {}", operation.id)],
+                FindingCode::OperationRunning,
+                vec![Object::Operation(operation.id).into()],
                 |_| format!("{} is in progress and may need the node", operation.kind),
                 &format!("operation watch {}", operation.id),
             );
@@ -220,11 +219,10 @@ impl Rest<'_> {
 
     fn about_others(self, findings: &mut Findings) {
         let others = || self.snapshot.image.brokers().keys().filter(|b| !self.nodes.contains(b));
-        let named = |nodes: Vec<&BrokerId>| nodes.iter().map(|b| format!("node {b}")).collect();
+        let named = |nodes: Vec<&BrokerId>| nodes.into_iter().map(|b| Affected::node(*b)).collect();
         let (up, down): (Vec<_>, Vec<_>) = others().partition(|b| self.snapshot.alive.contains(b));
         findings.add(
-            "node_down",
-            Severity::Warning,
+            FindingCode::NodeDown,
             named(down),
             |n| format!("{n} down already: restart, or remove if permanently lost"),
             "node list",
@@ -236,8 +234,7 @@ impl Rest<'_> {
             })
         };
         findings.add(
-            "node_impaired",
-            Severity::Warning,
+            FindingCode::NodeImpaired,
             named(others().filter(is_impaired).collect()),
             |n| format!("{n} stalled, or cut off from a remaining node"),
             "health",
@@ -251,8 +248,7 @@ impl Rest<'_> {
         // A node whose own listener is closed needs a restart to open it.
         if !self.nodes.iter().all(|b| is_closed(&b)) {
             findings.add(
-                "node_impaired",
-                Severity::Warning,
+                FindingCode::NodeImpaired,
                 named(others().filter(is_closed).collect()),
                 |n| format!("{n} with a listener that stays closed, because it lacks the cluster's login"),
                 "health",
@@ -261,8 +257,7 @@ impl Rest<'_> {
         let lacks_volume =
             |b: &&BrokerId| self.snapshot.conditions.get(b).is_some_and(|it| !it.segments().accepts_data());
         findings.add(
-            "volume_impaired",
-            Severity::Warning,
+            FindingCode::VolumeImpaired,
             named(others().filter(lacks_volume).collect()),
             |n| format!("{n} with a segment volume that is full or does not work"),
             "health",
@@ -271,8 +266,7 @@ impl Rest<'_> {
             |b: &BrokerId| self.snapshot.reports.get(b).is_some_and(|known| known.node.is_starting);
         let silent = up.into_iter().filter(|b| self.snapshot.missing.contains(b) || is_starting(b));
         findings.add(
-            "node_silent",
-            Severity::Warning,
+            FindingCode::NodeSilent,
             named(silent.collect()),
             |n| {
                 format!(
@@ -339,7 +333,9 @@ mod tests {
         let verdict = verdict_on(&snapshot, 1);
         assert_eq!(verdict.can_stop, verdict.reasons.is_empty());
         let reasons = verdict.reasons.into_iter();
-        reasons.map(|r| (r.code, r.objects.join(", "), r.next.unwrap_or_default())).collect()
+        reasons
+            .map(|r| (r.code.to_string(), r.object_texts().join(", "), r.next.unwrap_or_default()))
+            .collect()
     }
 
     fn reason(code: &str, objects: &str, next: &str) -> (String, String, String) {
@@ -406,7 +402,8 @@ mod tests {
     #[test]
     fn while_one_of_three_is_down_the_others_are_needed_and_it_is_not() {
         let snapshot = without_node_3();
-        let codes: Vec<_> = verdict_on(&snapshot, 1).reasons.into_iter().map(|r| (r.code, r.count)).collect();
+        let codes: Vec<_> =
+            verdict_on(&snapshot, 1).reasons.into_iter().map(|r| (r.code.to_string(), r.count)).collect();
         let expected = [("no_metadata_leader", 1), ("leaderless_partitions", 3), ("node_down", 1)];
         assert_eq!(codes, expected.map(|(code, count)| (code.to_owned(), count)));
         let down = verdict_on(&snapshot, 3);

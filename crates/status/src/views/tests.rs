@@ -23,7 +23,7 @@ fn report(snapshot: &ClusterSnapshot) -> chronik_admin_types::v1::HealthReport {
 }
 
 fn codes(snapshot: &ClusterSnapshot) -> Vec<String> {
-    report(snapshot).findings.into_iter().map(|f| f.code).collect()
+    report(snapshot).findings.into_iter().map(|f| f.code.to_string()).collect()
 }
 
 /// Changes a node's report.
@@ -359,7 +359,7 @@ fn a_recovery_with_data_loss_is_reported_for_a_week() {
     assert_eq!((recovered.from, recovered.end_offset), (1, 1_204));
     let finding = report(&snapshot).findings.into_iter().find(|f| f.code == "recovered_partitions").unwrap();
     assert_eq!(
-        (finding.objects, finding.next.as_deref()),
+        (finding.object_texts(), finding.next.as_deref()),
         (vec!["orders-0".to_owned()], Some("partition describe orders-0"))
     );
     assert!(codes(&snapshot).contains(&"recovered_metadata".to_owned()));
@@ -385,7 +385,7 @@ fn replicas_that_differ_are_an_alarm_until_a_majority_or_an_operator_decides() {
             (finding.code.as_str(), finding.next.as_deref()),
             ("replicas_differ", Some("partition describe orders-0"))
         );
-        (finding.severity, finding.objects)
+        (finding.severity, finding.object_texts())
     };
     let all = ["orders-0: node 1, node 2, node 3 all differ".to_owned()];
     assert_eq!(differing(&[&[1], &[2], &[3]], false), (Severity::Critical, all.to_vec()));
@@ -410,7 +410,7 @@ fn a_partition_that_a_transaction_holds_back_is_named_once_unless_it_is_deleted(
 /// The verdict, and each finding's code with its objects.
 fn outline(snapshot: &ClusterSnapshot) -> String {
     let report = report(snapshot);
-    let findings = report.findings.iter().map(|f| format!("{} {}", f.code, f.objects.join(", ")));
+    let findings = report.findings.iter().map(|f| format!("{} {}", f.code, f.object_texts().join(", ")));
     [format!("{:?}", report.verdict)].into_iter().chain(findings).collect::<Vec<_>>().join("; ")
 }
 

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use chronik_admin_types::v1::{FaultTolerance, Severity, ToleranceBuilder};
+use chronik_admin_types::v1::{Affected, FaultTolerance, FindingCode, ToleranceBuilder};
 use chronik_metadata::{
     BrokerId, GroupId, METADATA_GROUP, MetadataImage, Partition, Topic, brokers_of, min_insync_among,
 };
@@ -17,7 +17,6 @@ use chronik_raft::liveness::Condition;
 use chronik_util::{CommandLine, majority};
 
 use super::health::Findings;
-use super::partitions::name;
 use super::raft::METADATA_NAME;
 use crate::{ClusterSnapshot, FollowerReport};
 
@@ -140,9 +139,8 @@ pub(super) fn about_tolerance(findings: &mut Findings, snapshot: &ClusterSnapsho
         all.filter(|(topic, _, p)| required_replicas(snapshot, topic, p) == p.replicas.len()).collect();
     let next = fragile.first().and_then(|(topic, _, p)| redundancy_remedy(snapshot, topic, p));
     findings.add(
-        "no_fault_tolerance",
-        Severity::Info,
-        fragile.iter().map(|(topic, index, _)| name(&topic.name, *index)).collect(),
+        FindingCode::NoFaultTolerance,
+        fragile.iter().map(|(topic, index, _)| Affected::partition(&topic.name, *index)).collect(),
         |n| format!("{n} would stop with one node: writes need a majority of the replicas, and min.insync.replicas"),
         &next.unwrap_or_default(),
     );
@@ -151,15 +149,16 @@ pub(super) fn about_tolerance(findings: &mut Findings, snapshot: &ClusterSnapsho
 fn about_racks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let (image, layout) = (&snapshot.image, snapshot.image.rack_layout());
     if layout.rack_count() < MIN_REDUNDANCY {
-        let affected = (layout.rack_count() > 1).then(|| METADATA_NAME.to_owned()).into_iter().collect();
+        let affected =
+            (layout.rack_count() > 1).then(|| Affected::other(METADATA_NAME)).into_iter().collect();
         let message =
             |_: &str| "the nodes are in two racks; it takes three to survive the loss of any one".into();
-        return findings.add("too_few_racks", Severity::Info, affected, message, "add-node --help");
+        return findings.add(FindingCode::TooFewRacks, affected, message, "add-node --help");
     }
     let (mut metadata, mut partitions, mut unavoidable) = <(Exposure, Exposure, Exposure)>::default();
     let voters: Vec<_> = snapshot.metadata_voters.iter().map(|id| image.rack_of(*id)).collect();
     let best = (1..=MAX_METADATA_VOTERS).map(|count| layout.best(count, majority(count)).racks).max();
-    metadata.check(&voters, majority(voters.len()), best.unwrap_or(0), || METADATA_NAME.to_owned());
+    metadata.check(&voters, majority(voters.len()), best.unwrap_or(0), || Affected::other(METADATA_NAME));
     for topic in image.topics() {
         let layout = layout.for_topic(topic);
         for (index, partition) in (0..).zip(&topic.partitions) {
@@ -168,23 +167,23 @@ fn about_racks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             let required = required_replicas(snapshot, topic, partition);
             match layout.best(racks.len(), required).racks {
                 0 if required == racks.len() => {}
-                0 => unavoidable.check(&racks, required, 1, || name(&topic.name, index)),
-                best => partitions.check(&racks, required, best, || name(&topic.name, index)),
+                0 => unavoidable.check(&racks, required, 1, || Affected::partition(&topic.name, index)),
+                best => partitions.check(&racks, required, best, || Affected::partition(&topic.name, index)),
             }
         }
     }
     let avoidable = "although the layout allows a safer placement";
-    metadata.report(findings, "rack_tolerance_reduced", avoidable, "node list -o wide");
-    partitions.report(findings, "rack_tolerance_reduced", avoidable, "rebalance");
+    metadata.report(findings, FindingCode::RackToleranceReduced, avoidable, "node list -o wide");
+    partitions.report(findings, FindingCode::RackToleranceReduced, avoidable, "rebalance");
     let cause =
         "because the racks are too few or too small for the replication factor and min.insync.replicas";
-    unavoidable.report(findings, "too_few_racks", cause, "node list -o wide");
+    unavoidable.report(findings, FindingCode::TooFewRacks, cause, "node list -o wide");
 }
 
 /// The Raft groups that survive the loss of too few racks, and the racks that they use most.
 #[derive(Default)]
 struct Exposure<'a> {
-    groups: Vec<String>,
+    groups: Vec<Affected>,
     racks: BTreeSet<Option<&'a str>>,
 }
 
@@ -194,7 +193,7 @@ impl<'a> Exposure<'a> {
         racks: &[Option<&'a str>],
         required: usize,
         wanted: usize,
-        name: impl Fn() -> String,
+        name: impl Fn() -> Affected,
     ) {
         if Tolerance::of(racks, required).racks < wanted {
             self.groups.push(name());
@@ -202,12 +201,12 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    fn report(self, findings: &mut Findings, code: &str, cause: &str, next: &str) {
+    fn report(self, findings: &mut Findings, code: FindingCode, cause: &str, next: &str) {
         let describe =
             |rack: Option<&str>| rack.map_or("the nodes without a rack".into(), |it| format!("rack {it:?}"));
         let racks = self.racks.into_iter().map(describe).collect::<Vec<_>>().join(" or ");
         let message = |n: &str| format!("{n} with too many voters in {racks}, {cause}");
-        findings.add(code, Severity::Info, self.groups, message, next);
+        findings.add(code, self.groups, message, next);
     }
 }
 

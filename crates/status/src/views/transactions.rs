@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_admin_types::units::{count, duration};
-use chronik_admin_types::v1::Severity;
+use chronik_admin_types::v1::{Affected, FindingCode};
 use chronik_metadata::{Rewind, TransactionCheck};
 use chronik_util::CommandLine;
 
 use super::health::Findings;
-use super::partitions::name;
 use crate::ClusterSnapshot;
 
 /// Health reports a transaction that is open in a partition for longer than this. The metric's description
@@ -23,9 +22,8 @@ pub(super) fn about_transactions(findings: &mut Findings, snapshot: &ClusterSnap
     let partitions: BTreeSet<_> = found.map(|(topic, index, _)| (&topic.name, index)).collect();
     let long = duration(LONG_TRANSACTION.as_secs());
     findings.add(
-        "long_transactions",
-        Severity::Warning,
-        partitions.into_iter().map(|(topic, index)| name(topic, index)).collect(),
+        FindingCode::LongTransactions,
+        partitions.into_iter().map(|(topic, index)| Affected::partition(topic, index)).collect(),
         |n| {
             format!(
                 "{n} with a transaction open for more than {long}: consumers with read_committed wait for it"
@@ -41,11 +39,10 @@ fn about_recoveries(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let unchecked = image.topics().flat_map(|topic| {
         let all = (0..).zip(&topic.partitions);
         all.filter(|(_, it)| image.unchecked_recovery(it, now_ms).is_some())
-            .map(|(index, _)| name(&topic.name, index))
+            .map(|(index, _)| Affected::partition(&topic.name, index))
     });
     findings.add(
-        "transactions_unchecked",
-        Severity::Warning,
+        FindingCode::TransactionsUnchecked,
         unchecked.collect(),
         |n| format!("{n} not yet checked for incomplete transactions: keep their applications stopped"),
         "partition list",
@@ -66,14 +63,19 @@ fn about_check(findings: &mut Findings, check: &TransactionCheck) {
          repeated, see transactions.md{hold}; node {node} has logged the full list",
         count(check.producer_count, "producer")
     );
-    findings.add("incomplete_transactions", Severity::Warning, check.producers.clone(), |_| incomplete, next);
+    findings.add(
+        FindingCode::IncompleteTransactions,
+        check.producers.iter().map(Affected::other).collect(),
+        |_| incomplete,
+        next,
+    );
     let ahead = format!(
         "{} may be ahead of the surviving output: to produce missing output again, with duplicates, stop the \
          applications and run each of these commands once; node {node} has logged the full list",
         count(check.rewind_count, "group offset")
     );
-    let commands = check.rewinds.iter().map(rewind_command).collect();
-    findings.add("offsets_ahead_of_output", Severity::Warning, commands, |_| ahead, "group list");
+    let commands = check.rewinds.iter().map(rewind_command).map(Affected::other).collect();
+    findings.add(FindingCode::OffsetsAheadOfOutput, commands, |_| ahead, "group list");
     // The metadata has only the first objects.
     for (finding, count) in findings.0.iter_mut().skip(first).zip([check.producer_count, check.rewind_count])
     {
@@ -84,9 +86,8 @@ fn about_check(findings: &mut Findings, check: &TransactionCheck) {
          markers are deleted: compare their output with their input; node {node} has logged the full list"
     );
     findings.add(
-        "transactions_unverified",
-        Severity::Warning,
-        check.unverified.clone(),
+        FindingCode::TransactionsUnverified,
+        check.unverified.iter().map(Affected::other).collect(),
         |_| unverified,
         next,
     );

@@ -3,14 +3,14 @@
 //! The verdict is that of the whole cluster. Findings about partitions and groups are made again from the visible
 //! ones. Of any other warning only the code and the severity remain, so that they still explain the verdict.
 //!
-//! Must never: copy the text of a finding whose code is not in [`NODE_FINDINGS`].
+//! Must never: copy the text of a finding whose code is not declared [`FindingVisibility::Whole`].
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 use chronik_admin_types::v1::{
-    Finding, HealthReport, PartitionState, PartitionView, Severity, partition_named,
+    Finding, FindingVisibility, HealthReport, PartitionState, PartitionView, Severity, partition_named,
 };
 use chronik_metadata::GroupId;
 
@@ -19,40 +19,6 @@ use super::groups::about_groups;
 use super::health::{Findings, about_losses, about_partitions};
 use super::transactions::about_transactions;
 use crate::{ClusterSnapshot, MergedReport, NodeReport, ShareGroupReport};
-
-/// The findings whose text names only nodes.
-pub const NODE_FINDINGS: [&str; 22] = [
-    "certificate_expired",
-    "certificate_expiring",
-    "clock_skew",
-    "clocks_behind",
-    "damaged_replicas",
-    "disk_full",
-    "disk_low",
-    "invariant_violated",
-    "no_metadata_leader",
-    "node_down",
-    "node_drained",
-    "node_not_reporting",
-    "node_panicked",
-    "offset_memory_full",
-    "records_refused",
-    "recovered_metadata",
-    "repair_running",
-    "repair_scheduled",
-    "repair_waiting",
-    "sorting_lags",
-    "version_mismatch",
-    "voter_unregistered",
-];
-const PARTITION_FINDINGS: [&str; 5] = [
-    "leaderless_partitions",
-    "recovered_partitions",
-    "replicas_differ",
-    "under_min_isr_partitions",
-    "under_replicated_partitions",
-];
-const LONG_TRANSACTIONS: &str = "long_transactions";
 
 /// Tests whether the caller may see a name.
 type Sees<'a> = &'a dyn Fn(&str) -> bool;
@@ -65,25 +31,23 @@ pub fn visible_health<P: Borrow<PartitionView>>(
     sees_topic: Sees<'_>,
     sees_group: Sees<'_>,
 ) -> HealthReport {
-    let codes = || report.findings.iter().map(|finding| finding.code.as_str());
+    let has = |visibility| report.findings.iter().any(|finding| finding.code.visibility() == visibility);
     let mut own = Findings::default();
-    if codes().any(|code| !NODE_FINDINGS.contains(&code)) {
+    if has(FindingVisibility::OwnPartitions) || has(FindingVisibility::OwnGroups) {
         let snapshot = visible_snapshot(snapshot, sees_topic, sees_group);
-        if codes().any(|code| code == LONG_TRANSACTIONS) {
-            about_transactions(&mut own, &snapshot);
-            own.0.retain(|finding| finding.code == LONG_TRANSACTIONS);
-        }
-        if codes().any(|code| PARTITION_FINDINGS.contains(&code)) {
+        if has(FindingVisibility::OwnPartitions) {
             let partitions = affected_partitions(partitions, sees_topic);
             about_partitions(&mut own, &snapshot, &partitions);
             about_differences(&mut own, &snapshot, &partitions);
             about_losses(&mut own, &snapshot, &partitions);
+            about_transactions(&mut own, &snapshot);
         }
         about_groups(&mut own, &snapshot);
+        own.0.retain(|finding| finding.code.visibility() != FindingVisibility::CodeOnly);
     }
     let mut listed = HashSet::new();
     let visible = |finding: &Finding| {
-        if NODE_FINDINGS.contains(&&*finding.code) {
+        if finding.code.visibility() == FindingVisibility::Whole {
             return Some(finding.clone());
         }
         if !listed.insert(finding.code.clone()) {
@@ -218,11 +182,11 @@ mod tests {
 
         assert!(!format!("{visible:?}").contains("hidden"), "{visible:?}");
         assert_eq!(visible.verdict, Verdict::Critical);
-        let objects = |code| &visible.findings.iter().find(|it| it.code == code).unwrap().objects;
+        let objects = |code: &str| &visible.findings.iter().find(|it| it.code == code).unwrap().objects;
         assert_eq!(*objects("stuck_groups"), ["group own: own-0"]);
         assert_eq!(*objects("under_replicated_partitions"), ["own-0"]);
         assert!(objects("leaderless_partitions").is_empty());
-        assert!(visible.findings.iter().all(|it| !it.message.contains(&it.code)), "{visible:?}");
+        assert!(visible.findings.iter().all(|it| !it.message.contains(it.code.as_str())), "{visible:?}");
     }
 
     #[test]

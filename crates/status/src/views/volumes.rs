@@ -2,7 +2,7 @@
 //!
 //! Must never: advise anything that deletes data on a volume that may return.
 
-use chronik_admin_types::v1::{NodeView, Severity};
+use chronik_admin_types::v1::{Affected, FindingCode, NodeView};
 use chronik_config::HealthLimits;
 use chronik_metadata::BrokerId;
 use chronik_raft::liveness::{VolumeHealth, VolumeState};
@@ -10,11 +10,15 @@ use chronik_raft::liveness::{VolumeHealth, VolumeState};
 use super::health::Findings;
 use crate::{ClusterSnapshot, VolumeReport};
 
-const FAULTS: [(VolumeState, &str, &str); 4] = [
-    (VolumeState::Failed, "volume_failed", "check the disk and the kernel log"),
-    (VolumeState::Unmounted, "volume_unmounted", "delete nothing, and mount it again"),
-    (VolumeState::Stalled, "volume_stalled", "check the disk and the kernel log"),
-    (VolumeState::ReadOnly, "volume_read_only", "check the mount, the permissions and the kernel log"),
+const FAULTS: [(VolumeState, FindingCode, &str); 4] = [
+    (VolumeState::Failed, FindingCode::VolumeFailed, "check the disk and the kernel log"),
+    (VolumeState::Unmounted, FindingCode::VolumeUnmounted, "delete nothing, and mount it again"),
+    (VolumeState::Stalled, FindingCode::VolumeStalled, "check the disk and the kernel log"),
+    (
+        VolumeState::ReadOnly,
+        FindingCode::VolumeReadOnly,
+        "check the mount, the permissions and the kernel log",
+    ),
 ];
 
 /// Names a node and, if it has several volumes, the selected ones.
@@ -22,25 +26,24 @@ pub(super) fn with_volumes(
     snapshot: &ClusterSnapshot,
     node: BrokerId,
     select: impl Fn(&VolumeReport) -> bool,
-) -> String {
+) -> Affected {
     let volumes = snapshot.reports.get(&node).into_iter().flat_map(|report| &report.node.volumes);
     let name =
         |it: &VolumeReport| format!("{} volume {}", if it.has_wal { "WAL" } else { "segment" }, it.path);
     let names: Vec<String> = volumes.filter(|it| select(it)).map(name).collect();
-    if names.is_empty() { format!("node {node}") } else { format!("node {node}: {}", names.join(" and ")) }
+    if names.is_empty() { Affected::node(node) } else { Affected::node(node).with(names.join(" and ")) }
 }
 
 pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     for (state, code, remedy) in FAULTS {
         let affected = snapshot.conditions.iter().filter(|(_, it)| it.segments().state == state);
-        let (severity, effect) = if state.is_readable() {
-            (Severity::Warning, "the WAL volume fills up")
+        let effect = if state.is_readable() {
+            "the WAL volume fills up"
         } else {
-            (Severity::Critical, "only other replicas can serve older records")
+            "only other replicas can serve older records"
         };
         findings.add_listed(
             code,
-            severity,
             affected.map(|(node, _)| with_volumes(snapshot, *node, |it| !it.has_wal)).collect(),
             |n| format!("{n} with a segment volume that {state}, so {effect}: {remedy}"),
             "node list",
@@ -49,9 +52,10 @@ pub(super) fn about_volume_faults(findings: &mut Findings, snapshot: &ClusterSna
         let remount = if state == VolumeState::Unmounted { "" } else { ", and mount the volume again" };
         let exited = snapshot.wal_faults.iter().filter(|(_, fault)| fault.state == state);
         findings.add_listed(
-            "wal_volume_failed",
-            Severity::Warning,
-            exited.map(|(node, fault)| format!("node {node}: WAL volume {}", fault.path)).collect(),
+            FindingCode::WalVolumeFailed,
+            exited
+                .map(|(node, fault)| Affected::node(*node).with(format!("WAL volume {}", fault.path)))
+                .collect(),
             |n| format!("{n} exited with a WAL volume that {state}: {remedy}{remount}, then start the node"),
             "node list",
         );
@@ -88,8 +92,7 @@ pub(super) fn about_rejected_records(findings: &mut Findings, snapshot: &Cluster
         )
     };
     findings.add(
-        "records_refused",
-        Severity::Critical,
+        FindingCode::RecordsRefused,
         rejecting().map(|node| with_volumes(snapshot, node, |it| it.has_wal)).collect(),
         |n| format!("{n} rejecting records because the disk is full: {remedy}"),
         command,
@@ -99,10 +102,9 @@ pub(super) fn about_rejected_records(findings: &mut Findings, snapshot: &Cluster
 pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapshot, members: &[&NodeView]) {
     let HealthLimits { disk_low_percent, disk_full_percent } = snapshot.limits;
     let mut remaining = members.to_vec();
-    for (code, severity, percent) in [
-        ("disk_full", Severity::Critical, disk_full_percent),
-        ("disk_low", Severity::Warning, disk_low_percent),
-    ] {
+    for (code, percent) in
+        [(FindingCode::DiskFull, disk_full_percent), (FindingCode::DiskLow, disk_low_percent)]
+    {
         let is_short = |free: Option<u64>, total: Option<u64>| {
             free.zip(total)
                 .is_some_and(|(free, total)| u128::from(free) * 100 < u128::from(total) * u128::from(percent))
@@ -110,7 +112,6 @@ pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapsh
         let short = remaining.extract_if(.., |node| is_short(node.disk_free_bytes, node.disk_total_bytes));
         findings.add_listed(
             code,
-            severity,
             short
                 .map(|node| with_volumes(snapshot, node.node_id, |it| is_short(it.free, it.total)))
                 .collect(),
@@ -148,7 +149,7 @@ mod tests {
 
     fn worst_finding(snapshot: &ClusterSnapshot) -> String {
         let finding = health(snapshot, &nodes(snapshot), &partitions(snapshot), None).findings.remove(0);
-        format!("{}: {}", finding.code, finding.objects.join("; "))
+        format!("{}: {}", finding.code, finding.object_texts().join("; "))
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What happened to the selected object, newest first.
 
-use chronik_admin_types::v1::{Event, EventKind, PartitionView};
+use chronik_admin_types::v1::{Event, EventKind, Object, PartitionView};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -23,10 +23,10 @@ fn of(look: Look<'_>, concerns: impl Fn(&Event) -> bool) -> Vec<&Event> {
 
 /// Returns what happened to a partition, and when the nodes that hold it came or went.
 pub(super) fn of_partition<'a>(look: Look<'a>, view: &PartitionView) -> Vec<&'a Event> {
-    let name = title(view);
+    let name = Object::Other(title(view));
     let is_of_node = |event: &Event| {
         let came_or_went = matches!(event.kind, EventKind::NodeUp | EventKind::NodeDown);
-        came_or_went && view.replicas.iter().any(|id| event.object == format!("node {id}"))
+        came_or_went && view.replicas.iter().any(|id| event.object == Object::Node(*id))
     };
     of(look, |event| {
         event.object == name || event.touches(&view.topic, Some(view.partition)) || is_of_node(event)
@@ -35,7 +35,7 @@ pub(super) fn of_partition<'a>(look: Look<'a>, view: &PartitionView) -> Vec<&'a 
 
 /// Returns what happened to a topic.
 pub(super) fn of_topic<'a>(look: Look<'a>, topic: &str) -> Vec<&'a Event> {
-    let name = format!("topic {topic}");
+    let name = Object::Topic(topic.to_owned());
     of(look, |event| event.object == name || event.touches(topic, None))
 }
 

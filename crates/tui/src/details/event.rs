@@ -24,7 +24,7 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Detail
 
 pub(super) fn draw(look: Look<'_>, index: usize, buffer: &mut Buffer, area: Rect) {
     let Some(event) = look.data.journal.events.get(index) else { return };
-    rule(buffer, area, &visible(&event.object), &clock(event.at_ms), false);
+    rule(buffer, area, &visible(&event.object.to_string()), &clock(event.at_ms), false);
     paragraphs(buffer, Rect { y: area.y + 1, height: area.height - 1, ..area }, &description(look, event));
 }
 

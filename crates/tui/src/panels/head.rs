@@ -3,7 +3,7 @@
 //! Must never leave out the verdict or the time; names and counters that are 0 go first.
 
 use chronik_admin_types::NodeState;
-use chronik_admin_types::v1::{PartitionState, Scrubbed, Severity, TOLERANCE_FINDINGS, Verdict};
+use chronik_admin_types::v1::{FindingCode, PartitionState, Scrubbed, Severity, Verdict};
 use chronik_util::screen::visible;
 use chronik_util::units::{self, duration, grouped, seconds_between};
 use ratatui::buffer::Buffer;
@@ -289,13 +289,16 @@ fn all(data: Data<'_>) -> Vec<Counter> {
     let members = || data.nodes().iter().filter(|node| node.state != NodeState::Invited);
     let (up, nodes) = (members().filter(|node| node.alive).count(), members().count());
     let lacks: u64 = data.nodes().iter().map(|node| behind::lacks(data, node.node_id)).sum();
-    let finding = |code: &str| data.findings().iter().find(|finding| finding.code == code);
+    let finding = |code: FindingCode| data.findings().iter().find(|finding| finding.code == code);
     let chip = |code| match finding(code) {
         Some(finding) if finding.severity < Severity::Critical => Some(WARNING_CHIP),
         _ => Some(BAD_CHIP),
     };
-    let stuck =
-        ["stuck_groups", "share_window_blocked"].into_iter().filter_map(finding).map(|it| it.count).sum();
+    let stuck = [FindingCode::StuckGroups, FindingCode::ShareWindowBlocked]
+        .into_iter()
+        .filter_map(finding)
+        .map(|it| it.count)
+        .sum();
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
     vec![
         Counter {
@@ -308,10 +311,10 @@ fn all(data: Data<'_>) -> Vec<Counter> {
             name: "can lose",
             value: data.model.tolerance.in_words(),
             min_width: 0,
-            fault: TOLERANCE_FINDINGS.into_iter().find_map(finding).map(|_| BOLD),
+            fault: data.findings().iter().any(|it| it.code.is_about_tolerance()).then_some(BOLD),
         },
-        count("leaderless", state(PartitionState::Leaderless), chip("leaderless_partitions")),
-        count("under min ISR", state(PartitionState::UnderMinIsr), chip("under_min_isr_partitions")),
+        count("leaderless", state(PartitionState::Leaderless), chip(FindingCode::LeaderlessPartitions)),
+        count("under min ISR", state(PartitionState::UnderMinIsr), chip(FindingCode::UnderMinIsrPartitions)),
         count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
         count("stuck groups", stuck, Some(WARNING_CHIP)),
         count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)),

@@ -5,7 +5,7 @@
 //! screen.
 
 use chronik_admin_types::NodeState;
-use chronik_admin_types::v1::EventKind;
+use chronik_admin_types::v1::{EventDetail, EventKind, Object};
 use chronik_util::units::{duration, grouped, seconds_between};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -230,13 +230,11 @@ fn draw_lane(
 
 /// Says how long ago the node was lost, such as `lost contact 2 min 20 s ago`.
 pub(crate) fn lost(data: Data<'_>, node: i32) -> String {
-    let object = format!("node {node}");
+    let object = Object::Node(node);
     let events = data.journal.events.iter();
     let lost = events.filter(|event| event.object == object).find(|event| event.kind == EventKind::NodeDown);
     let Some(event) = lost else { return "lost contact".into() };
-    // The kinds of events are released, so only the message distinguishes a clean stop.
-    let how =
-        if event.message.starts_with(&format!("{object} has stopped")) { "stopped" } else { "lost contact" };
+    let how = if event.detail == Some(EventDetail::CleanStop) { "stopped" } else { "lost contact" };
     format!("{how} {} ago", duration(seconds_between(event.at_ms, data.now_ms)))
 }
 

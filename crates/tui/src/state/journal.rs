@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use chronik_admin_types::v1::{Event, EventKind};
+use chronik_admin_types::v1::{Event, EventKind, Object};
 
 /// How many events are kept.
 const KEPT: usize = 10_000;
@@ -18,7 +18,7 @@ pub struct Journal {
     /// Their ids.
     known: HashSet<String>,
     /// When objects that come and go have changed, oldest first; at most [`FLAPS`] moments for each.
-    changes: HashMap<String, VecDeque<i64>>,
+    changes: HashMap<Object, VecDeque<i64>>,
 }
 
 impl Journal {

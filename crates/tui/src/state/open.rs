@@ -1,6 +1,6 @@
 //! Opens the selection, and returns to the previous place.
 
-use chronik_admin_types::v1::{Finding, PartitionState};
+use chronik_admin_types::v1::{Finding, FindingCode, GroupSummary, Object, PartitionState};
 
 use super::cursor::Cursor;
 use super::listing::{Choice, Within};
@@ -106,7 +106,7 @@ impl State {
         let (data, index) = (self.data(), self.selected_index()?);
         let group = |index: usize| data.groups().get(index).map(|group| group.group.clone());
         match (self.view, self.panel) {
-            (View::Overview, Panel::ToDo) => of_item(Item::get(data, index)?),
+            (View::Overview, Panel::ToDo) => of_item(Item::get(data, index)?, data.groups()),
             (View::Overview, Panel::Map) if !self.cursor.is_put() => {
                 Some(Target { view: View::Partitions, within: None, on: None })
             }
@@ -164,30 +164,36 @@ impl State {
 }
 
 /// Returns where the objects of a finding, or an operation, are listed.
-fn of_item(item: Item<'_>) -> Option<Target> {
+fn of_item(item: Item<'_>, groups: &[GroupSummary]) -> Option<Target> {
     match item {
-        Item::Finding(finding) => of_finding(finding),
+        Item::Finding(finding) => of_finding(finding, groups),
         Item::Operation(operation) => Some(Target::on(View::Operations, operations::title(operation))),
     }
 }
 
-fn of_finding(finding: &Finding) -> Option<Target> {
-    let state = match finding.code.as_str() {
-        "leaderless_partitions" => Some(PartitionState::Leaderless),
-        "under_min_isr_partitions" => Some(PartitionState::UnderMinIsr),
-        "under_replicated_partitions" => Some(PartitionState::UnderReplicated),
-        "operation_blocked" => return Some(Target { view: View::Operations, within: None, on: None }),
+fn of_finding(finding: &Finding, groups: &[GroupSummary]) -> Option<Target> {
+    let state = match finding.code {
+        FindingCode::LeaderlessPartitions => Some(PartitionState::Leaderless),
+        FindingCode::UnderMinIsrPartitions => Some(PartitionState::UnderMinIsr),
+        FindingCode::UnderReplicatedPartitions => Some(PartitionState::UnderReplicated),
+        FindingCode::OperationBlocked => {
+            return Some(Target { view: View::Operations, within: None, on: None });
+        }
         _ => None,
     };
     if let Some(state) = state {
         return Some(Target::within(Within::State(state)));
     }
-    // An object is written in one of these forms: `node 3`, `node 3: 4 replicas`, `group billing: 40 records`,
-    // `orders-3`.
-    let object = finding.objects.first()?.split(": ").next()?;
-    Some(match object.strip_prefix("group ") {
-        Some(group) => Target::on(View::Groups, group),
-        None if object.starts_with("node ") => Target::on(View::Nodes, object),
-        None => Target::on(View::Partitions, object),
+    let first = finding.objects.first()?;
+    Some(match &first.object {
+        Object::Group(name) => {
+            // A response does not show where a name with `: ` in it ends, so the longest known name that fits is taken.
+            let text = first.to_string();
+            let known =
+                groups.iter().map(|it| &it.group).filter(|it| text.starts_with(&format!("group {it}: ")));
+            Target::on(View::Groups, known.max_by_key(|it| it.len()).unwrap_or(name))
+        }
+        node @ Object::Node(_) => Target::on(View::Nodes, node.to_string()),
+        partition => Target::on(View::Partitions, partition.to_string()),
     })
 }

@@ -291,7 +291,7 @@ fn health(partitions: &[Arc<PartitionView>], at_ms: i64) -> HealthReport {
     };
     let mut findings = Vec::new();
     let mut add = |code: &str, severity, objects: Vec<String>, message: String, next: &str| {
-        let count = objects.len() as u64;
+        let (count, objects) = (objects.len() as u64, objects.into_iter().map(Into::into).collect());
         let (since_ms, next) = (Some(DIED), Some(next.to_owned()));
         if count > 0 {
             findings.push(Finding { code: code.into(), severity, message, objects, count, since_ms, next });

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use chronik_admin_types::v1::{Event, EventKind};
+use chronik_admin_types::v1::{Event, EventKind, Object};
 use chronik_util::CommandLine;
 use jiff::Timestamp;
 use ratatui::text::Line;
@@ -84,9 +84,15 @@ impl Rows for Events {
 
     fn command(&self, data: Data<'_>, index: usize) -> Option<String> {
         let event = data.journal.events.get(index)?;
-        let kinds = ["node ", "topic ", "group "];
-        let is_one = !event.object.contains(' ') || kinds.iter().any(|kind| event.object.starts_with(kind));
-        let why = event.object.splitn(2, ' ').fold(CommandLine::new("chronikctl why"), CommandLine::operand);
-        Some(if is_one { why.to_string() } else { "chronikctl events".into() })
+        let why = CommandLine::new("chronikctl why");
+        Some(match (&event.object, event.object.name()) {
+            (Object::Node(_), id) => why.words("node").operand(id).to_string(),
+            (Object::Topic(_), name) => why.words("topic").operand(name).to_string(),
+            (Object::Group(_), name) => why.words("group").operand(name).to_string(),
+            (Object::Cluster | Object::Other(_), name) if !name.contains(' ') => {
+                why.operand(name).to_string()
+            }
+            _ => "chronikctl events".into(),
+        })
     }
 }

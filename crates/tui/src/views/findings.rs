@@ -87,7 +87,7 @@ impl Rows for Findings {
     /// or for each code and link.
     fn key<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
         match Item::get(data, index) {
-            Some(Item::Finding(Finding { code, next: Some(next), .. })) if code.starts_with("link") => {
+            Some(Item::Finding(Finding { code, next: Some(next), .. })) if code.is_about_link() => {
                 format!("{code} {next}").into()
             }
             Some(Item::Finding(finding)) => finding.code.as_str().into(),

@@ -17,7 +17,7 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use chronik_admin_types::ErrorCode::{HistoryUnavailable, UnknownAuditEntry};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{ChangedValue, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
+use chronik_admin_types::v1::{ChangedValue, Object, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, ExactChange, Ids, Wanted};
 
@@ -36,7 +36,7 @@ use crate::{AdminBackend, ResponseFuture};
 pub trait UndoAdmin {
     /// Restores the values that a change of `object` replaced. Problems: `changed_since`, `already_undone` (409), and those
     /// of the equivalent change.
-    fn undo(&self, object: String, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult>;
+    fn undo(&self, object: Object, change: Arc<ExactChange>, dry_run: bool) -> ResponseFuture<UndoResult>;
 }
 
 impl RequestBody for UndoRequest {
@@ -92,7 +92,7 @@ async fn undo(
     }
     history::require_undo(&change.object, &exact).map_err(ApiError::from).map_err(rejected)?;
 
-    let audit = Audit::new(action, change.object.clone(), request.dry_run, request.reason.as_ref())
+    let audit = Audit::new(action, change.object.to_string(), request.dry_run, request.reason.as_ref())
         .sets(Vec::new())
         .with_value(ChangedValue { name: "undoes".into(), old: None, new: Some(id.clone()) });
     let undone = backend.undo(change.object.clone(), exact, request.dry_run);

@@ -24,7 +24,7 @@ use crate::standby::log_start::follow_start;
 use crate::standby::records::{Followed, compacted_log};
 use crate::transactions::CommitRule;
 use chronik_admin_types::units::count;
-use chronik_admin_types::v1::Event;
+use chronik_admin_types::v1::{Event, Object};
 use chronik_archive::gaps::Gap;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
@@ -363,7 +363,7 @@ impl Archive {
         self.recorder.record(Entry::Event(Event {
             id: self.recorder.ids().next(),
             at_ms: now_ms(),
-            object: name.clone(),
+            object: Object::Other(name.clone()),
             message,
             partitions: [(topic.name.clone(), index.to_string())].into(),
             ..Event::default()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::InvalidRequest;
-use chronik_admin_types::v1::UserView;
+use chronik_admin_types::v1::{Object, UserView};
 use chronik_util::blocking::compute;
 use chronik_util::now_ms;
 use tokio::sync::watch;
@@ -67,12 +67,15 @@ impl Users for Node {
         async move {
             let notes = changes.iter().map(|change| match change {
                 UserChange::Set { user, credential } => {
-                    let object = format!("user {user} ({})", credential.mechanism());
+                    let object = Object::Other(format!("user {user} ({})", credential.mechanism()));
                     access.audit.note(&by, "user.password", object, false)
                 }
-                UserChange::Remove { user, mechanism } => {
-                    access.audit.note(&by, "user.delete", format!("user {user} ({mechanism})"), false)
-                }
+                UserChange::Remove { user, mechanism } => access.audit.note(
+                    &by,
+                    "user.delete",
+                    Object::Other(format!("user {user} ({mechanism})")),
+                    false,
+                ),
             });
             let notes = notes.collect();
             let altered = access.change_users(changes).await.map_err(failure);

@@ -30,8 +30,8 @@ async fn changes_are_noted_one_by_one_and_what_came_to_nothing_is_counted() {
         let by = (&*entry.principal, &*entry.host, &*entry.key_id, &*entry.action);
         assert_eq!(by, ("User:alice", "10.0.0.1", "", "topic.delete"));
     }
-    assert_eq!((&*orders.object, &*orders.result, orders.times), ("topic orders", "ok", None));
-    let counted = (&*payments.object, &*payments.result, payments.times);
-    assert_eq!(counted, ("topic payments", "unknown_topic_or_partition", Some(2)));
+    assert_eq!((&*orders.object.to_string(), &*orders.result, orders.times), ("topic orders", "ok", None));
+    assert_eq!(payments.object, "topic payments");
+    assert_eq!((&*payments.result, payments.times), ("unknown_topic_or_partition", Some(2)));
     alone.stop().await;
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
-    AlterTopicRequest, Hazard, Hazards, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome,
+    AlterTopicRequest, Hazard, Hazards, Object, ResetOffsetsRequest, ResetTo, TrimTopicRequest, UndoOutcome,
     UndoResult,
 };
 use chronik_cluster::now_ms;
@@ -191,7 +191,7 @@ impl Fixture {
     /// Undoes a change, and checks the result against the preview and against the log.
     async fn undo(&self, change: &ExactChange) -> Result<UndoResult, ServiceError> {
         let (undo, object, start) =
-            (&self.alone.node().undo, format!("topic {}", self.name), self.log_start());
+            (&self.alone.node().undo, Object::Topic(self.name.clone()), self.log_start());
         let plan =
             Box::pin(undo.undo(&object, change, true, &Caller::node(), &Consequences::default())).await?;
         assert_eq!(self.log_start(), start, "a dry run changes nothing");

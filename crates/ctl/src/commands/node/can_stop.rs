@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes};
+use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes, Finding};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
@@ -86,7 +86,7 @@ impl CanStopArgs {
     }
 
     fn report(&self, found: &CanStopNodes, call: &Call<'_>) -> Result<Report, CommandError> {
-        let affected = || found.reasons.iter().flat_map(|reason| reason.objects.iter().cloned()).collect();
+        let affected = || found.reasons.iter().flat_map(Finding::object_texts).collect();
         let text = |width| self.render(found, call, width);
         let report = match self.single().and(found.single()) {
             Some(one) => render_response(&self.common, "CanStop", &one, text, affected),
@@ -111,7 +111,7 @@ impl CanStopArgs {
             let (waits_for, text) = match self.query(client).await {
                 Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
                 Ok(found) => (
-                    found.reasons.iter().map(|r| r.code.clone()).collect(),
+                    found.reasons.iter().map(|r| r.code.to_string()).collect(),
                     self.render(&found, call, width()),
                 ),
                 Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),

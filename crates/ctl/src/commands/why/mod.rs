@@ -6,7 +6,7 @@ mod load;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    ConnectionList, DESCRIBE_GROUP, GroupInfo, LIST_CONNECTIONS, Moment, TIMELINE, TimelinePage,
+    ConnectionList, DESCRIBE_GROUP, GroupInfo, LIST_CONNECTIONS, Moment, Object, TIMELINE, TimelinePage,
     partition_named,
 };
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
@@ -80,21 +80,25 @@ impl WhyArgs {
         if timeline.unavailable {
             call.session.console.note(truncation::HISTORY_UNAVAILABLE);
         }
-        let group = match object.strip_prefix("group ") {
-            Some(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
+        let named = Object::from(object.as_str());
+        let group = match &named {
+            Object::Group(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
                 call.session.console.note(&format!("The current state of the group is unknown: {cause}"));
                 None
             }),
             // A name without a kind may be a group's.
-            None if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
-            None => None,
+            _ if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
+            _ => None,
         };
         let consumers = match &group {
             Some(group) => busiest_consumers(&client, &group.summary.group).await,
             None => None,
         };
-        let partition = object.strip_prefix("partition ").or((self.object.len() == 1).then_some(&*object));
-        let load = match partition.and_then(partition_named).filter(|_| period.until_ms.is_none()) {
+        let partition = match &named {
+            Object::Partition(topic, index) => Some((topic.as_str(), *index)),
+            _ => partition_named(&object).filter(|_| self.object.len() == 1),
+        };
+        let load = match partition.filter(|_| period.until_ms.is_none()) {
             Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
             None => None,
         };

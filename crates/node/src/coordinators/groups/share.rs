@@ -11,6 +11,7 @@ use super::ConsumerGroups;
 use crate::base::context::Context;
 use crate::base::errors::ServiceError;
 use crate::coordinators::share_partitions::SharePartitions;
+use chronik_admin_types::v1::Object;
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::Partition;
 use chronik_coordinator::share::StateChange;
@@ -108,7 +109,7 @@ impl ConsumerGroups {
         is_empty: bool,
         change: impl Future<Output = Result<T, ResponseError>>,
     ) -> Result<T, ResponseError> {
-        let note = (!is_empty).then(|| self.audit.note(by, action, format!("group {group}"), false));
+        let note = (!is_empty).then(|| self.audit.note(by, action, Object::Group(group.to_owned()), false));
         let result = change.await;
         if let Some(note) = note {
             self.audit.end(note, result.as_ref().err().map(|error| audited_error(*error)));

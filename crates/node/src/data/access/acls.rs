@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Authorizer, Binding, Filter, FilterIndex, Settings};
+use chronik_admin_types::v1::Object;
 use chronik_config::AclConfig;
 use chronik_util::blocking;
 use parking_lot::{Mutex, RwLock};
@@ -171,7 +172,10 @@ impl Access {
         // An entry that two filters select is deleted once.
         let bindings: BTreeSet<&Binding> = selected.iter().flatten().collect();
         let note = |binding: Binding| {
-            (self.audit.note(by, "acl.delete", binding.to_string(), false), Subject::Acl { binding })
+            (
+                self.audit.note(by, "acl.delete", Object::Other(binding.to_string()), false),
+                Subject::Acl { binding },
+            )
         };
         let bindings: Vec<Binding> = bindings.into_iter().cloned().collect();
         let notes = bindings.iter().cloned().map(note).collect();

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{Difference, Event, EventKind};
+use chronik_admin_types::v1::{Difference, Event, EventKind, Object};
 use chronik_util::retry::Backoff;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
@@ -140,7 +140,7 @@ async fn record_early_purges(history: Arc<History>, task: Task) {
                 id: recorder.ids().next(),
                 at_ms: now_ms(),
                 kind: EventKind::Other,
-                object: format!("topic {name}"),
+                object: Object::Topic(name.clone()),
                 message: format!("topic {name} can no longer be undeleted: the limit {limit} is reached"),
                 ..Event::default()
             }));
@@ -158,9 +158,8 @@ async fn record_automation(history: Arc<History>, task: Task) {
         recorder.record(Entry::Event(Event {
             id: recorder.ids().next(),
             at_ms: now_ms(),
-            // A further kind would break programs that match on the released enum.
             kind: EventKind::Other,
-            object: format!("node {node}"),
+            object: Object::Node(node),
             message,
             by: Some("auto_repair".to_owned()),
             ..Event::default()
@@ -289,7 +288,7 @@ impl History {
             at_ms: now_ms(),
             kind,
             message: message(&object),
-            object,
+            object: Object::Other(object),
             partitions: partition.map(touched).into_iter().collect(),
             ..Event::default()
         }));

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
 use crate::base::errors::failure;
+use chronik_admin_types::v1::Object;
 use chronik_history::Consequences;
 use chronik_kafka::backend::{
     self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
@@ -87,7 +88,7 @@ impl Topics {
                 self.log_rejected_creation(by, &name);
                 return Err(ResponseError::UnknownTopicOrPartition);
             }
-            let object = format!("topic {name}");
+            let object = Object::Topic(name.to_owned());
             let new = NewTopic { name, ..NewTopic::default() };
             let id = || auto_created::marked((self.context.new_id)());
             let created =

@@ -87,11 +87,12 @@ fn shown(client: RecentClient) -> TopicClient {
         groups: Vec::new(),
         write_age_ms: client.wrote.map(ms),
         read_age_ms: client.read.map(ms),
+        stands_for_group: None,
     }
 }
 
 pub(super) fn without_times(client_id: String, principal: String, host: String) -> TopicClient {
-    TopicClient { client_id, principal, host, groups: Vec::new(), write_age_ms: None, read_age_ms: None }
+    TopicClient { client_id, principal, host, ..TopicClient::default() }
 }
 
 /// A principal with which members of a group are connected from one address.
@@ -206,6 +207,7 @@ mod tests {
             groups: vec![],
             write_age_ms: wrote,
             read_age_ms: read,
+            stands_for_group: None,
         }
     }
 

@@ -229,8 +229,13 @@ impl Lookup {
     /// letters and Streams applications.
     pub(crate) fn topic_clients(&self, topic: &Topic) -> Vec<TopicClient> {
         let recent = self.recent.iter().map(|(_, client)| client.clone());
-        let standing =
-            self.standing().map(|it| clients::without_times(it.title(), String::new(), String::new()));
+        let standing = self.standing().map(|it| {
+            let is_group = matches!(it.kind, DependantKind::DeadLetters | DependantKind::StreamsApplication);
+            TopicClient {
+                stands_for_group: is_group.then(|| it.name.clone()),
+                ..clients::without_times(it.title(), String::new(), String::new())
+            }
+        });
         clients::with_groups(clients::merged(recent.chain(standing).collect()), &topic.name, &self.groups)
     }
 

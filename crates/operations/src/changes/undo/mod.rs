@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::NoEarlierValues;
-use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, UndoResult};
+use chronik_admin_types::v1::{
+    AlterSettingsRequest, AlterTopicRequest, ChangedValue, Hazard, Object, UndoResult,
+};
 use chronik_history::exact::TopicMarks;
 use chronik_history::{Consequences, ExactChange, destructive};
 use chronik_metadata::{Command, Revision, Subject};
@@ -46,11 +48,10 @@ impl Undo {
         Self { context, topic_changes, consumer_groups, dependants }
     }
 
-    /// Undoes a change of `object`, which is named as in the audit log. The response lacks the fields that describe
-    /// the audit entry.
+    /// Undoes a change of `object`. The response lacks the fields that describe the audit entry.
     pub async fn undo(
         &self,
-        object: &str,
+        object: &Object,
         change: &ExactChange,
         dry_run: bool,
         caller: &Caller,
@@ -78,7 +79,7 @@ impl Undo {
 
     async fn revert(
         &self,
-        object: &str,
+        object: &Object,
         revision: &Revision,
         mut logs: BTreeMap<Uuid, TopicMarks>,
         dry_run: bool,
@@ -86,7 +87,7 @@ impl Undo {
         consequences: &Consequences,
     ) -> Result<UndoResult, ServiceError> {
         let image = self.context.metadata.image();
-        let topic = object.strip_prefix("topic ").unwrap_or(object);
+        let topic = &object.name();
         if let Subject::Topic { id } = revision.subject
             && image.topic(topic).is_none_or(|found| found.id != id)
         {
@@ -107,7 +108,7 @@ impl Undo {
             // An undo that did not reach every leader can be repeated.
             let records = self.restore_records(revision, &logs, true).await;
             if records.iter().all(|topic| topic.restored == 0 && topic.unavailable_partitions.is_empty()) {
-                return Err(report::nothing_left(object, &records));
+                return Err(report::nothing_left(&object.to_string(), &records));
             }
         } else {
             plan = self.plan(topic, revision, caller, consequences).await?;

@@ -1,6 +1,7 @@
 //! Operations as the admin API shows them: what is planned, what moves, how far it is and what holds it up.
 
 use chronik_admin_types::ErrorCode::UnknownOperation;
+use chronik_admin_types::v1::Object;
 use chronik_admin_types::{
     BlockedOn, OperationKind as Kind, OperationState as State, OperationView, Operations, PlannedMove,
 };
@@ -225,7 +226,7 @@ impl Placement {
     fn stalled(&self, image: &MetadataImage) -> Vec<BlockedOn> {
         let stalled = image.moves().filter_map(|group| {
             let (topic, index, partition) = image.partition(group)?;
-            let object = format!("{}-{index}", topic.name);
+            let object = Object::Other(format!("{}-{index}", topic.name));
             if self.context.leadership(group).is_none() {
                 return Some(BlockedOn { object, reason: "the partition has no leader".into() });
             }
@@ -278,7 +279,7 @@ pub(crate) fn name_of(image: &MetadataImage, group: u64) -> String {
 
 fn blockers(image: &MetadataImage, plan: &Plan) -> Vec<BlockedOn> {
     let describe = |b: &chronik_planner::Blocker| BlockedOn {
-        object: name_of(image, b.group),
+        object: Object::Other(name_of(image, b.group)),
         reason: b.reason.to_string(),
     };
     plan.blockers.iter().take(BLOCKERS_SHOWN).map(describe).collect()
@@ -294,7 +295,7 @@ fn in_the_way(image: &MetadataImage, planned: &Operation) -> Option<BlockedOn> {
     match image.clone().apply(command) {
         Err(MetadataError::OperationRunning { operation, what }) => {
             let reason = format!("{what} is running, and only one operation can run at a time");
-            Some(BlockedOn { object: format!("operation {operation}"), reason })
+            Some(BlockedOn { object: Object::Operation(operation), reason })
         }
         _ => None,
     }
@@ -411,7 +412,7 @@ mod tests {
         assert!(after.broker(3).unwrap().draining, "the node still leaves");
         let shown = Placement::dry_view(&image, &planned, &Plan::default(), &Reports::default());
         let [in_the_way] = &shown.blocked_on[..] else { panic!("{:?}", shown.blocked_on) };
-        assert_eq!(in_the_way.object, format!("operation {}", running.id));
+        assert_eq!(in_the_way.object, Object::Operation(running.id));
 
         let (_, same) = Placement::simulate(&image, &running.kind, true).unwrap();
         let shown = Placement::dry_view(&image, &same, &Plan::default(), &Reports::default());

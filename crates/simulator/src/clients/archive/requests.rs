@@ -242,7 +242,8 @@ impl Session {
             ]
             .contains(&code)
         };
-        (!health.findings.iter().any(|finding| is_unsure(&finding.code))).then(|| views::backup(&snapshot))
+        (!health.findings.iter().any(|finding| is_unsure(finding.code.as_str())))
+            .then(|| views::backup(&snapshot))
     }
 
     /// Sets settings of a topic.

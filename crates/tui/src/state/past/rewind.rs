@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
-    Event, EventKind, GroupSummary, HealthReport, NodeView, PartitionState, PartitionView, Snapshot, Verdict,
-    numbers as indexes,
+    Event, EventKind, GroupSummary, HealthReport, NodeView, Object, PartitionState, PartitionView, Snapshot,
+    Verdict, numbers as indexes,
 };
 
 use super::numbers::cores;
@@ -154,12 +154,12 @@ impl Past {
 
 /// Undoes what events say about leaders and replicas in sync. The newest event comes first.
 fn undo_partitions(partitions: &mut Vec<PartitionView>, events: &[&Event]) {
-    let created: Vec<&str> = events
+    let created: Vec<String> = events
         .iter()
         .filter(|event| event.kind == EventKind::TopicCreated)
-        .map(|event| event.object.strip_prefix("topic ").unwrap_or(&event.object))
+        .map(|event| event.object.name())
         .collect();
-    partitions.retain(|view| !created.contains(&view.topic.as_str()));
+    partitions.retain(|view| !created.contains(&view.topic));
     if events.iter().all(|event| event.changes.is_empty()) {
         return;
     }
@@ -191,7 +191,7 @@ fn undo_nodes(nodes: &mut [NodeView], events: &[&Event]) {
             EventKind::NodeUp => false,
             _ => continue,
         };
-        let lost = nodes.iter_mut().find(|node| event.object == format!("node {}", node.node_id));
+        let lost = nodes.iter_mut().find(|node| event.object == Object::Node(node.node_id));
         if let Some(node) = lost {
             node.alive = was_alive;
         }

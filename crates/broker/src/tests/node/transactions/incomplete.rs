@@ -11,10 +11,10 @@ use super::*;
 fn warnings(alone: &TestNode) -> Vec<String> {
     let snapshot = alone.node().context.cluster_snapshot();
     let report = views::health(&snapshot, &views::nodes(&snapshot), &views::partitions(&snapshot), None);
-    let found = report.findings.into_iter().filter(|it| it.code.contains("transactions"));
+    let found = report.findings.into_iter().filter(|it| it.code.as_str().contains("transactions"));
     found
         .filter(|it| it.severity == Severity::Warning)
-        .map(|it| format!("{}: {}", it.code, it.objects.join(", ")))
+        .map(|it| format!("{}: {}", it.code, it.object_texts().join(", ")))
         .collect()
 }
 

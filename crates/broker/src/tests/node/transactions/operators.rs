@@ -26,7 +26,12 @@ async fn held_back(alone: &TestNode) -> Vec<String> {
         &views::partitions(&cluster_snapshot),
         None,
     );
-    report.findings.into_iter().filter(|f| f.code == "long_transactions").flat_map(|f| f.objects).collect()
+    report
+        .findings
+        .into_iter()
+        .filter(|f| f.code == "long_transactions")
+        .flat_map(|f| f.object_texts())
+        .collect()
 }
 
 #[tokio::test(start_paused = true)]
