@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_coordinator::records::{
-    CommittedOffset, GroupMetadata, Key, OffsetFormat, assigned_partitions, subscribed_topics,
+    CommittedOffset, GroupMetadata, Key, assigned_partitions, subscribed_topics,
 };
 use chronik_coordinator::transactions::Transaction;
 use chronik_coordinator::{Client, Coordinator, CoordinatorConfig, GroupRequest};
@@ -52,7 +52,7 @@ fn record(key: &[u8], value: &[u8]) {
         assert_eq!(Key::decode(key.encode().expect("short names")), Ok(key));
     }
     if let Ok(offset) = CommittedOffset::decode(value.clone())
-        && let Ok(written) = offset.encode(OffsetFormat::Version3)
+        && let Ok(written) = offset.encode()
     {
         assert_eq!(CommittedOffset::decode(written), Ok(offset));
     }

@@ -38,7 +38,6 @@ from confluent_kafka.admin import (
     UserScramCredentialUpsertion,
 )
 from members import QUICK, Feed, JavaMember, Member
-from upgrading import Level11Node
 
 SECONDS = 60
 
@@ -262,18 +261,12 @@ def test_members_keep_their_partitions_when_the_coordinator_dies(topic):
 
 
 @pytest.mark.kills
-def test_the_protocol_waits_for_the_upgrade_and_a_standby_continues_at_the_groups_offsets(topic):
+def test_a_standby_continues_at_the_groups_offsets(topic):
     with s3.Store() as store:
-        settings = clusters.merged(clusters.UNHURRIED, store.settings, {"broker": QUICK, "feature_level_after_ms": 0})
-        with clusters.Cluster(1, Level11Node, settings) as primary, clusters.Cluster(1, settings=settings) as standby:
+        settings = clusters.merged(clusters.UNHURRIED, store.settings, {"broker": QUICK})
+        with clusters.Cluster(1, settings=settings) as primary, clusters.Cluster(1, settings=settings) as standby:
             (node,), (other,) = primary.nodes, standby.nodes
             checker.create(primary, topic, replication=1)
-            with Member(primary.bootstrap, topic, [topic]) as early:
-                until(lambda: "not supported" in " ".join(early.errors), "the member is rejected", SECONDS)
-            node.stop()
-            node.is_upgraded = True
-            primary.start()
-            until(lambda: node.admin("/admin/status")["feature_level"] >= 12, "the level rises")
             with Feed(primary.bootstrap, topic, 1) as feed:
                 until(lambda: feed.written, "records are written", SECONDS)
             member = Consumer({"bootstrap.servers": primary.bootstrap, "group.id": topic, "group.protocol": "consumer"})

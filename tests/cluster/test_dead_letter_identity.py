@@ -20,13 +20,6 @@ INCOMPLETE = 10
 INVALID_RECORD = 87
 
 
-class Upgradable(clusters.Node):
-    is_upgraded = False
-
-    def environment(self):
-        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"})
-
-
 @pytest.fixture(scope="module")
 def nodes():
     with clusters.Cluster(3, settings=SETTINGS) as running:
@@ -252,23 +245,3 @@ def test_sending_letters_back_needs_the_rights_to_records(nodes, topic):
     read, write = "records:read", "records:write"
     assert (status([write], False), status([read], True)) == (403, 403)
     assert (status([read], False), status([read, write], True)) == (200, 200)
-
-
-def test_letters_from_before_the_upgrade_are_republished_only_on_request(topic):
-    with clusters.Cluster(1, Upgradable, SETTINGS | {"feature_level_after_ms": 0}) as cluster:
-        queue, node = Queue(cluster, topic).create(), cluster.nodes[0]
-        queue.reject("before", "across")
-        queue.put("skipped")
-        queue.ctl("group", "skip", topic, f"{topic}-0", "--through", 2, "--yes")
-        queue.trim(3)
-        assert queue.send_back("--republish") == (INCOMPLETE, {"unverified": 2})
-        assert queue.send_back("--republish", "--include-unverified", f"{topic}-0", "--offsets", 0) == (0, {"republished": 1})
-        node.stop()
-        node.is_upgraded = True
-        cluster.start()
-        until(lambda: node.admin("/admin/status")["feature_level"] >= 19, "the level rises", SECONDS)
-        assert queue.work(1, lambda _: REJECT) == ["before"]
-        queue.forge(2)
-        assert queue.send_back("--republish") == (INCOMPLETE, {"redelivered": 1, "unverified": 2, "unknown": 1})
-        assert queue.send_back("--republish", "--include-unverified", f"{topic}-0", "--offsets", 1) == (0, {"republished": 1})
-        assert queue.values() == ["before", "across"]

@@ -2,7 +2,6 @@
 
 import contextlib
 import time
-import types
 
 import checker
 import cluster as clusters
@@ -24,10 +23,6 @@ class Adjustable(clusters.Node):
 
     def environment(self):
         return super().environment() | (self.extra or {})
-
-
-class BeforeUpgrade(Adjustable):
-    extra = types.MappingProxyType({"CHRONIK_NEWEST_FEATURE_LEVEL": "13"})
 
 
 def write(cluster, topic, value, age_ms=0):
@@ -73,22 +68,6 @@ def test_expired_bytes_leave_an_idle_node(topic):
         until(lambda: not is_stored(one.nodes[0], b"the expired value"), "the bytes are erased", 60, 0.2)
         until(lambda: is_stored(one.nodes[0], b"the live value"), "the search finds the live record")
         assert linking.values(one, topic) == [(1, "the live value")]
-
-
-def test_an_upgrade_keeps_records_without_a_timestamp_and_sets_overdue_ones_aside(topic):
-    with clusters.Cluster(1, BeforeUpgrade, clusters.merged(QUICK, {"feature_level_after_ms": 0})) as one:
-        checker.create(one, topic, 1, 1, config={"retention.ms": -1})
-        write(one, topic, b"overdue", 2 * DAY_MS)
-        linking.append(one.bootstrap, topic, wire.record_batch([b"untimed"], -1))
-        write(one, topic, b"overdue", 2 * DAY_MS)
-        write(one, topic, b"new")
-        set_retention(one, topic, DAY_MS)
-        one.nodes[0].stop()
-        one.nodes[0].extra = None
-        one.start()
-        wait_bounds(one, topic, (1, 4))
-        undelete(one, topic)
-        wait_bounds(one, topic, (0, 4))
 
 
 def test_records_with_timestamps_in_seconds_age_from_their_arrival(topic):

@@ -1,7 +1,4 @@
-"""A cluster grows: nodes join by invitation or through seeds; who does not belong is told so, and never splits it.
-
-CHRONIK_OLDER_SERVER=PATH   a chronik-server of an older build, for the tests that need one (they are skipped)
-"""
+"""A cluster grows: nodes join by invitation or through seeds; who does not belong is told so, and never splits it."""
 
 import contextlib
 import subprocess

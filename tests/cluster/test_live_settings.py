@@ -11,7 +11,6 @@ from cluster import until
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic
 from sessions import ask, keep, literals, prompt, session
 from test_records import create, run
-from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(180)
 MIB = 1 << 20
@@ -196,12 +195,6 @@ def test_scrubbing_can_be_switched_on(live, topic):
     checker.create(live, topic)
     ctl(live, "config", "set", "scrub_interval_ms=1s", "scrub_rate=1GiB")
     until(lambda: ctl(live, "partition", "describe", f"{topic}-0").get("scrubbed_at_ms"), "the partition is scrubbed", SECONDS)
-
-
-def test_a_cluster_below_the_feature_level_rejects_the_change():
-    with clusters.Cluster(1, node_class=Level11Node) as cluster:
-        done = cluster.nodes[0].ctl("config", "set", "log_level=debug")
-        assert done.returncode == 1 and "needs feature level 12" in done.stderr, done.stderr
 
 
 @session("config list", "config unset")

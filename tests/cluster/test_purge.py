@@ -13,7 +13,6 @@ from sessions import keep, literals, prompt, session
 from test_chronikctl import ctl, ctl_json
 from test_disk import MIB, delete, others_fill, refusing, small_disks
 from test_records import create, run, values
-from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(240)
 
@@ -70,23 +69,6 @@ def test_a_deleted_topic_leaves_the_archive_and_every_disk_also_of_a_node_that_w
             terminal.begin("chronikctl topic purge orders")
             terminal.answer("Type orders to confirm:", "orders")
             keep("topic purge", [terminal.shot(), terminal.run("chronikctl topic purge order")], literals(cluster, tmp_path))
-
-
-@pytest.mark.slow
-def test_a_topic_that_was_deleted_before_the_upgrade_is_found_in_the_archive():
-    with s3.Store() as store, clusters.Cluster(1, Level11Node, store.settings | {"feature_level_after_ms": 0}) as cluster:
-        (node,) = cluster.nodes
-        create(cluster, "people")
-        run(cluster, "produce", "people", stdin=SECRET)
-        until(lambda: is_archived(store, SECRET) and is_archived(store, b'"name":"people"'), "the topic is archived")
-        ctl(node, "topic delete people --permanent --yes")
-        assert b"feature level 14" in run(cluster, "purge", "people", "--yes", code=1).stderr
-        node.stop()
-        node.is_upgraded = True
-        cluster.start()
-        until(lambda: node.admin("/admin/status")["feature_level"] >= 14, "the level rises")
-        ctl(node, "topic purge people --yes")
-        assert not is_on_disk(node) and not is_archived(store, SECRET)
 
 
 @needs_root

@@ -19,7 +19,7 @@ import wire
 from cluster import until
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
-from node import Node, Refused, ctl_binary
+from node import Refused, ctl_binary
 from sessions import keep, literals, prompt, session
 from test_chronikctl import ctl, ctl_json
 
@@ -497,24 +497,6 @@ def test_the_last_records_of_a_compacted_topic_are_counted_across_gaps(topic):
             return values(cluster, "consume", topic, "--last", 2, "--until-offset", 1001) == ["kept", "999"]
 
         until(is_compacted, "the last two records are 1,000 offsets apart", SECONDS, 0.5)
-
-
-class Older(Node):
-    def environment(self):
-        return super().environment() | ({"CHRONIK_NEWEST_FEATURE_LEVEL": "11"} if self.id == 3 else {})
-
-
-@pytest.mark.slow
-def test_rights_wait_for_the_upgrade_of_the_last_node(topic):
-    with clusters.Cluster(3, Older, {"feature_level_after_ms": 0}) as cluster:
-        done = cluster.nodes[0].ctl("key", "create", "early", "--role", "read", "--allow", "records:read")
-        assert done.returncode == 1 and "feature level 12" in done.stderr
-        ctl(cluster.nodes[0], f"topic create {topic} --partitions 3 --replication-factor 1")
-        cluster.wait_in_sync(topic)
-        for partition in range(3):
-            run(cluster, "produce", topic, "--partition", str(partition), stdin=b"value\n")
-        done = run(cluster, "consume", topic, "--timeout", "1s", code=INCOMPLETE, nodes=cluster.nodes[:1])
-        assert b"node 3, must be upgraded" in done.stderr
 
 
 @session("topic produce", "topic consume", "topic search")

@@ -12,7 +12,6 @@ from test_chronikctl import ctl, ctl_json
 from test_disk import DISK, MIB, small_disks
 from test_read_replicas import RACKS, TwoRackNode, read_replica
 from test_top import top
-from upgrading import Level11Node
 
 SECONDS = 90
 PARTITIONS = 5
@@ -100,24 +99,6 @@ def test_a_repair_is_announced_can_be_stopped_and_is_reversed_when_the_node_retu
         until(lambda: replicas_on(cluster, dead) >= 4, "it has its share again", SECONDS)
         cluster.wait_settled()
         checker.verify(load)
-
-
-@pytest.mark.slow
-def test_an_upgraded_cluster_repairs_only_once_the_operator_enables_it(topic):
-    with clusters.Cluster(4, Level11Node, SOON | {"feature_level_after_ms": 0}) as cluster:
-        checker.create(cluster, topic, PARTITIONS)
-        for node in cluster.nodes:
-            node.stop()
-            node.is_upgraded = True
-            cluster.start()
-        until(lambda: cluster.status()["feature_level"] >= 15, "the level rises")
-        alive, dead, *_ = cluster.nodes
-        held = replicas_on(cluster, dead)
-        dead.kill()
-        wait_for_finding(cluster, "repair_waiting", "auto_repair is off")
-        assert replicas_on(cluster, dead) == held > 0
-        ctl(alive, "config set auto_repair=true --yes")
-        wait_until_rebuilt(cluster, dead)
 
 
 @pytest.mark.slow

@@ -208,33 +208,3 @@ def test_a_link_leaves_a_group_that_has_begun_here_and_names_it(topic, tmp_path)
             wait_empty(source)
             for options in (["--dry-run"], []):
                 assert "is 5 at the source, and 10 here; it has begun here" in "\n".join(link.promote(*options)["warnings"])
-
-
-class Upgradable(clusters.Node):
-    is_upgraded = False
-
-    def environment(self):
-        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "14"})
-
-
-@pytest.mark.kills
-def test_share_groups_are_offered_when_the_last_node_is_upgraded(topic):
-    def offers(node):
-        with messages.Connection(node.address) as connection:
-            response = connection.ask("ApiVersions", 3, client_software_name="test", client_software_version="1")
-        return "share.version" in [feature["name"] for feature in response["finalized_features"]]
-
-    with clusters.Cluster(3, Upgradable, clusters.merged(SMALL, {"feature_level_after_ms": 0})) as cluster:
-        checker.create(cluster, topic, 1, 3)
-        produce(cluster, topic, ["job"] * 3)
-        set_settings(cluster, topic, {"share.auto.offset.reset": "earliest"})
-        for node in cluster.nodes:
-            assert not any(map(offers, cluster.nodes))
-            node.kill()
-            node.is_upgraded = True
-            node.start()
-            cluster.wait_ready(node)
-        until(lambda: all(map(offers, cluster.nodes)), "all nodes offer share groups", 60)
-        with Worker(cluster, topic) as worker:
-            until(lambda: len(dict(worker.confirmed)) == 3, "the records from before the upgrade are accepted", 90)
-        assert worker.delivered[0] == (0, 1)

@@ -246,38 +246,6 @@ def test_a_skip_of_a_compacted_record_keeps_the_next_one(topic, is_delivered):
             assert work(member, 1) == [(3, 1)]
 
 
-class Level18(clusters.Node):
-    def environment(self):
-        return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"}
-
-
-def test_a_link_that_copies_only_start_offsets_is_not_promoted_while_it_would_repeat_finished_records(nodes, topic):
-    queue = Queue(nodes, topic)
-    with queue.member() as member:
-        delay_first_records(queue, member, 1)
-        queue.produce(["job"] * 2_100)
-        work(member, 2_100)
-    with clusters.Cluster(1, Level18, settings=clusters.UNHURRIED | {"broker": BROKER}) as target:
-        ctl = target.any_node().ctl
-        assert ctl("link", "create", "old", "--bootstrap", nodes.bootstrap, "--topics", topic).returncode == 0
-        repeated = f"group {topic}: it gets 2,100 records again"
-
-        def promote(*flags):
-            return json.loads(ctl("link", "promote", "--link", "old", *flags, "-o", "json").stdout or "{}")
-
-        def is_only_blocker():
-            return [repeated in text for text in promote("--dry-run").get("blockers", [])] == [True]
-
-        until(is_only_blocker, "the topic is copied", SECONDS)
-        verdict = json.loads(ctl("link", "verify", "-o", "json").stdout)
-        assert not verdict["equal"] and [text for text in verdict["differences"] if repeated in text]
-        assert not promote("--yes")["promoted"]
-        queue.configure({"share.retry.backoff.ms": "0"})
-        with queue.member() as member:
-            assert work(member, 1) == [(0, 2)]
-        until(lambda: promote("--yes")["promoted"], "the drained queue is promoted", SECONDS)
-
-
 @pytest.mark.smoke
 def test_dead_letters_wait_until_their_topic_accepts_them(nodes, topic):
     queue = Queue(nodes, topic, {DEAD_LETTER_TOPIC: f"dlq.{topic}", "errors.deadletterqueue.copy.record.enable": "true"})

@@ -9,7 +9,6 @@ import clients
 import cluster as clusters
 import pytest
 from cluster import until
-from upgrading import Level11Node
 
 SECONDS = 90
 VALUES = [f"job-{number}" for number in range(6)]
@@ -101,17 +100,11 @@ def test_a_group_is_configured_listed_reset_and_deleted(cluster, topic):
 @pytest.mark.slow
 @pytest.mark.kills
 @pytest.mark.timeout(600)
-def test_groups_wait_for_the_upgrade_and_are_stored_in_kafkas_records(topic):
-    settings = clusters.UNHURRIED | {"feature_level_after_ms": 0, "broker": {"offsets_topic_num_partitions": 1}}
-    with clusters.Cluster(1, Level11Node, settings) as cluster:
+def test_groups_are_stored_in_kafkas_records(topic):
+    settings = clusters.UNHURRIED | {"broker": {"offsets_topic_num_partitions": 1}}
+    with clusters.Cluster(1, settings=settings) as cluster:
         (node,) = cluster.nodes
         fill(cluster, topic)
-        with member(cluster, topic) as lines:
-            assert any("unsupported version" in line for line in lines)
-        node.stop()
-        node.is_upgraded = True
-        cluster.start()
-        until(lambda: node.admin("/admin/status")["feature_level"] >= 15, "the level rises")
 
         def members():
             return [(row["CONSUMER-ID"], row["ASSIGNMENT"]) for row in describe(cluster, topic, "--members")]

@@ -10,7 +10,7 @@ import urllib.error
 import urllib.request
 
 import pytest
-from cluster import UNHURRIED, Cluster, Node, ctl_binary
+from cluster import UNHURRIED, Cluster, ctl_binary
 from identity_provider import IdentityProvider
 from sessions import keep, literals, prompt, session
 from terminal import Terminal
@@ -271,17 +271,3 @@ def test_keys_work_while_the_provider_is_down_and_a_binding_never_outlives_its_a
         assert "User:a" in node.ctl("key", "list").stdout
         refused = node.ctl("key", "create", "b", "--role", "read", "--principal", "User:b")
         assert refused.returncode == 1 and "does not apply ACLs" in refused.stderr, refused.stderr
-
-
-class Level18(Node):
-    def environment(self):
-        return super().environment() | {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"}
-
-
-@pytest.mark.slow
-def test_nothing_is_bound_while_the_cluster_may_have_older_nodes(tmp_path, provider):
-    with Cluster(1, Level18, settings=settings(provider) | {"acl": {"enabled": True}}, threads=2) as alone:
-        refused = alone.node(1).ctl("key", "create", "a", "--role", "read", "--principal", "User:a")
-        assert refused.returncode == 1 and "feature level 19" in refused.stderr, refused.stderr
-        code, output = Workstation(tmp_path, alone.node(1), provider).log_in("u-20", {"groups": ["staff"], "login": "bo"})
-        assert code == 4 and '"User:bo", but the cluster is below feature level 19' in output, output

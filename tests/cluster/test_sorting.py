@@ -11,7 +11,7 @@ import time
 import checker
 import pytest
 import wire
-from cluster import UNHURRIED, Cluster, Node, merged
+from cluster import UNHURRIED, Cluster, merged
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from waiting import until
 
@@ -111,23 +111,15 @@ def test_sorted_records_are_the_same_on_every_replica_and_on_a_new_one(topic):
         assert logs(wiped, topic) == written
 
 
-class Upgradable(Node):
-    """Supports the feature level of 2.4.0 until it is upgraded."""
-
-    is_upgraded = False
-
-    def environment(self):
-        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "15"})
-
-
-def test_records_are_sorted_once_the_feature_level_has_risen_and_a_replay_then_reads_only_them(topic):
-    with Cluster(1, Upgradable, merged(SETTINGS, {"feature_level_after_ms": 0})) as cluster:
+def test_records_are_sorted_once_sorting_is_enabled_and_a_replay_then_reads_only_them(topic):
+    with Cluster(1, settings=merged(SETTINGS, {"sort_after_ms": 0})) as cluster:
         (node,), written = cluster.nodes, trickle(cluster, topic)
         restart(cluster)
         until(lambda: metric(node, 'chronik_task_success_age_seconds{task="sorting"}') is not None, "sorting was considered")
         scattered = replay_cost(node, topic)
         assert not segments(node, topic) and "unsorted_bytes" not in node.admin("/admin/v1/storage")
-        node.is_upgraded = True
+        del node.settings["sort_after_ms"]
+        node.write_config(cluster.nodes)
         restart(cluster)
         wait_sorted(node, topic)
         restart(cluster)

@@ -11,13 +11,10 @@ import messages
 import pytest
 import s3
 import security
-from consumer_cases import configure
 from defined_client import connected
 from group_cases import commit_fields
 from members import QUICK
-from streams_cases import DESCRIBE, HEARTBEAT, joining, new_group, owning, reading, wait_ready, word_count
-from transcript import errors
-from upgrading import Level11Node
+from streams_cases import HEARTBEAT, joining, new_group, owning, reading, wait_ready, word_count
 from waiting import until
 
 SETTINGS = clusters.merged(clusters.UNHURRIED, {"broker": QUICK, "acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]}})
@@ -163,20 +160,3 @@ def test_a_restored_cluster_has_the_group(topic):
         with clusters.Cluster(1, settings=settings) as restored:
             assert linking.ctl(restored, "restore", *lost)["groups"] == 1
             assert_continues(restored, join, name)
-
-
-@pytest.mark.slow
-@pytest.mark.kills
-def test_streams_groups_are_offered_when_the_last_node_is_upgraded(topic):
-    with clusters.Cluster(1, Level11Node, clusters.merged(SETTINGS, {"feature_level_after_ms": 0})) as cluster:
-        (node,) = cluster.nodes
-        with connected(node.address, topic) as c:
-            join = joining(topic, "a", [reading(c.topic())])
-            assert list(errors(c.send(HEARTBEAT, **join))) == [UNSUPPORTED_VERSION]
-            assert list(errors(c.send(DESCRIBE, group_ids=[topic]))) == [UNSUPPORTED_VERSION]
-        node.kill()
-        node.is_upgraded = True
-        cluster.start()
-        with connected(node.address, topic) as c:
-            c.succeed("IncrementalAlterConfigs", **configure(topic, "streams.initial.rebalance.delay.ms", "0"))
-            wait_ready(c, join)

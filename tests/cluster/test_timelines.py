@@ -5,12 +5,15 @@ import contextlib
 import json
 import shutil
 
+import builds
 import checker
 import cluster as clusters
 import pytest
 import test_snapshots
 import wire
 from linking import ctl, findings, producer_of, send, values
+from marks import runs_a_release
+from node import ctl_binary, server_binary
 from sessions import keep, literals, prompt, session
 from waiting import until
 
@@ -22,15 +25,6 @@ TOPICS = {
     "plain": {"segment.ms": "1000"},
     "tiered": {"segment.ms": "1000", "remote.storage.enable": "true", "local.retention.ms": "1"},
 }
-
-
-class NodeWithoutClaims(clusters.Node):
-    """Stays at the last feature level without timelines, until `is_upgraded` is set."""
-
-    is_upgraded = False
-
-    def environment(self):
-        return super().environment() | ({} if self.is_upgraded else {"CHRONIK_NEWEST_FEATURE_LEVEL": "18"})
 
 
 @pytest.fixture
@@ -282,16 +276,23 @@ def test_a_running_primary_prevents_a_promotion_or_is_fenced_by_it(store, node_c
         until(lambda: error() == 0 and "fenced" not in findings(primary), "the primary accepts records", SECONDS)
 
 
+@runs_a_release
 @pytest.mark.slow
+@pytest.mark.timeout(1800)  # includes the build of the release
 def test_a_rollback_of_a_cluster_without_claims_is_found_by_its_logs(store, tmp_path):
-    with single_node(store, NodeWithoutClaims) as cluster:
+    release = builds.build("85472da5")  # the last one without timelines
+
+    class Released(clusters.Node):
+        def __init__(self, node_id, directory):
+            super().__init__(node_id, directory)
+            self.program, self.ctl_program = release.server, release.ctl
+
+    with single_node(store, Released) as cluster:
         snapshot_between_writes(cluster, tmp_path / "snapshot")
+        cluster.nodes[0].program, cluster.nodes[0].ctl_program = server_binary(), ctl_binary()
         start_from(cluster, tmp_path / "snapshot")
-        until(lambda: "archive_paused" in findings(cluster), "archiving pauses", SECONDS)
+        until(lambda: {"archive_paused", "archive_forked"} & set(findings(cluster)), "the other history is found", SECONDS)
         write(cluster, "new")
-        cluster.nodes[0].stop()
-        cluster.nodes[0].is_upgraded = True
-        cluster.start()
 
         def has_resumed():
             cluster.nodes[0].ctl("backup", "resume", "--moved", "--yes")

@@ -26,7 +26,6 @@ from confluent_kafka.admin import (
 )
 from node import ADMIN_KEY
 from sessions import keep, literals, prompt, session
-from upgrading import Level11Node
 
 pytestmark = pytest.mark.timeout(180)
 SECONDS = 60
@@ -441,20 +440,11 @@ def test_changes_show_their_effect_and_how_to_undo_them(three, admin, tmp_path):
 
 
 @pytest.mark.kills
-def test_only_changes_after_the_upgrade_can_be_undone_also_after_a_crash():
-    with clusters.Cluster(1, Level11Node, clusters.UNHURRIED | {"feature_level_after_ms": 0}) as single:
+def test_a_change_can_be_undone_after_a_crash():
+    with clusters.Cluster(1, settings=clusters.UNHURRIED) as single:
         (node,) = single.nodes
         ctl(node, "topic create orders --partitions 1")
         ctl(node, "topic alter orders --set retention.ms=1h --yes")
-        old = last(single, "topic orders")["id"]
-        assert ctl(node, "group reset-offsets billing --topic orders --to-earliest --yes")["creates_group"]
-        assert rejected(node, "group copy-offsets billing other --yes")[0] == "feature_level_too_low"
-        assert rejected(node, "group delete-offsets billing --topic orders --yes")[0] == "feature_level_too_low"
-        node.stop()
-        node.is_upgraded = True
-        single.start()
-        until(lambda: node.admin("/admin/status")["feature_level"] >= 12, "the level rises")
-        assert rejected(node, f"undo {old}")[0] == "no_earlier_values"
         ctl(node, "topic alter orders --set retention.ms=2h")
         node.kill()
         single.start()

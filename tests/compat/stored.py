@@ -23,6 +23,7 @@ SAMPLES = {
     "5733d609": Sample(full=True, shares=True, level_18=True, level_19=True),  # WAL 6, share state 3 and timelines
 }
 EXPECTED = "expected.json"
+SERVING_LEVEL = 19  # the oldest feature level at which a node serves
 
 
 class StoredNode(LoginNode):
@@ -31,6 +32,15 @@ class StoredNode(LoginNode):
     def __init__(self, node_id: int, directory: pathlib.Path) -> None:
         super().__init__(node_id, directory)
         self.ports = {service: 19000 + 10 * node_id + n for n, service in enumerate(self.services)}
+
+
+def served_level(node: Any) -> int | None:
+    """Returns the cluster's feature level, once the node serves."""
+    node.must_run()
+    try:
+        return int(node.admin("/admin/status")["feature_level"])
+    except OSError:
+        return None
 
 
 def file_of(commit: str) -> pathlib.Path:
@@ -99,11 +109,19 @@ def record(commit: str, build: Build) -> None:
 
 
 @contextlib.contextmanager
-def opened(commit: str, only_archive: bool = False) -> Iterator[tuple[Any, Json]]:
-    """Yields today's nodes, running on the files of a release, and what that release read of them."""
+def extracted(commit: str, only_archive: bool = False) -> Iterator[tuple[Any, Json]]:
+    """Yields today's nodes, not yet started, with the files of a release, and what that release read of them."""
     cluster = SAMPLES[commit].cluster(LoginNode if only_archive else StoredNode)
-    with tarfile.open(file_of(commit)) as archive:
-        members = [member for member in archive if not (only_archive and member.name.startswith("node"))]
-        archive.extractall(cluster.directory, members, filter="data")
-    with cluster:
+    with contextlib.closing(cluster):
+        with tarfile.open(file_of(commit)) as archive:
+            members = [member for member in archive if not (only_archive and member.name.startswith("node"))]
+            archive.extractall(cluster.directory, members, filter="data")
         yield cluster, json.loads((cluster.directory / EXPECTED).read_text())
+
+
+@contextlib.contextmanager
+def opened(commit: str, only_archive: bool = False) -> Iterator[tuple[Any, Json]]:
+    """Like `extracted`, with all nodes running."""
+    with extracted(commit, only_archive) as (cluster, expected):
+        cluster.start()
+        yield cluster, expected

@@ -18,19 +18,14 @@ RELEASE = "34d55c9c"  # the last one that records no marker
 TIERED = {"remote.storage.enable": "true", "local.retention.ms": "1"}
 
 
-@pytest.mark.parametrize(("size", "cause"), [(1, "not this cluster's archive"), (3, "majority")])
-def test_an_upgraded_node_does_not_adopt_its_empty_mount_point(tmp_path, size, cause):
+@pytest.mark.parametrize("size", [1, 3])
+def test_an_upgraded_node_does_not_adopt_its_empty_mount_point(tmp_path, size):
     mount, share = tmp_path / "mount", tmp_path / "share"
     share.mkdir()
     mount.symlink_to(share)
     cluster = use_directories(clusters.Cluster(size, settings=QUICK), [mount, share, share][:size])
     for node in cluster.nodes:
         node.program = builds.build(RELEASE).server
-
-    def upgrade(node):
-        assert node.stop() == 0
-        node.program = server_binary()
-        cluster.start()
 
     def is_tiered():
         with wire.Connection(cluster.leader("tiered").address) as connection:
@@ -39,18 +34,18 @@ def test_an_upgraded_node_does_not_adopt_its_empty_mount_point(tmp_path, size, c
     with cluster:
         load = checker.filled(cluster, checker.create(cluster, "tiered", 1, size, TIERED), 1, 9 << 20)
         until(is_tiered, "records are only in the archive", 60, 1)
-        cluster.nodes[0].stop()
+        for node in cluster.nodes:
+            node.stop()
+            node.program = server_binary()
         mount.unlink()
         mount.mkdir()
-        cluster.nodes[0].program = server_binary()
         cluster.start()
+        cause = "not this cluster's archive"
         until(lambda: cause in troubles(cluster)[0], lambda: f"node 1 rejects its store: {troubles(cluster)}", 60, 1)
         assert {folder.name for folder in mount.glob("*/*")} <= {"store", "nodes"}
         mount.rename(tmp_path / "hidden")
         mount.symlink_to(share)
-        until(lambda: not any(troubles(cluster)), "node 1 archives before the others are upgraded", pause=1)
-        for node in cluster.nodes[1:]:
-            upgrade(node)
+        until(lambda: not any(troubles(cluster)), "node 1 archives again", pause=1)
         cluster.wait_settled()
         wait_archived(cluster, write(cluster, "later", partitions=3))
         assert checker.verify(load) > 0

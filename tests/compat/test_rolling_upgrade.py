@@ -24,6 +24,7 @@ from waiting import until
 pytestmark = [runs_a_release, pytest.mark.slow, pytest.mark.kills, pytest.mark.timeout(3600)]
 
 RELEASE = list(stored.SAMPLES)[-1]
+TOO_OLD = "85472da5"  # 2.5.0, the newest release from which no cluster rolls
 PARTITIONS = 3
 
 
@@ -64,6 +65,70 @@ def test_nodes_are_upgraded_one_by_one_while_clients_work(tmp_path):
             return not facts.broken(released, seen)
 
         until(holds, lambda: f"the old chronikctl shows {facts.broken(released, seen)}", 120, 1)
+
+
+def cluster_of(release, node_class=clusters.Node):
+    cluster = clusters.Cluster(3, node_class, clusters.UNHURRIED)
+    for node in cluster.nodes:
+        node.program = release.server
+    return cluster
+
+
+def test_an_older_release_is_rejected_with_the_remedy_and_upgraded_after_a_stop():
+    release, remedy = builds.build(TOO_OLD), "runs a version before 2.6: upgrade all nodes to 2.6 first, or stop all nodes"
+    with cluster_of(release) as cluster:
+        first, second, third = cluster.nodes
+        load = checker.filled(cluster, checker.create(cluster, "plain", PARTITIONS), PARTITIONS, 1 << 20)
+
+        def replace(node, program):
+            node.stop()
+            node.program = program
+            node.start()
+
+        # One upgraded node waits, and can return to its version.
+        replace(first, server_binary())
+        first.says(remedy)
+        until(lambda: "A version before 2.6 runs on nodes" in " ".join(first.ctl("health").stdout.split()), "it is diagnosed")
+        replace(first, release.server)
+        cluster.start()
+
+        # A majority does not raise the level while the old version runs.
+        for node in (first, second):
+            replace(node, server_binary())
+        first.says(f"waiting for feature level 19: node 3 {remedy}")
+        assert stored.served_level(first) is None
+        third.stop()
+        assert until(lambda: stored.served_level(first), "the majority serves", 60) == stored.SERVING_LEVEL
+
+        rejections = third.log_text().count(remedy)
+        third.start()
+        until(lambda: third.log_text().count(remedy) > rejections, "the old version is rejected")
+        replace(third, server_binary())
+        cluster.start()
+        cluster.wait_settled()
+        assert checker.verify(load) > 0
+
+
+def test_the_first_upgraded_node_raises_a_cluster_of_the_release_to_its_newest_level():
+    class Limited(clusters.Node):
+        level = stored.SERVING_LEVEL - 1
+
+        def environment(self):
+            return super().environment() | ({"CHRONIK_NEWEST_FEATURE_LEVEL": str(self.level)} if self.level else {})
+
+    with cluster_of(builds.build(RELEASE, optimised=True), Limited) as cluster:
+        load = checker.filled(cluster, checker.create(cluster, "plain", PARTITIONS), PARTITIONS, 1 << 20)
+        for node in cluster.nodes:
+            node.stop()
+            node.level = None
+            cluster.start()
+        assert stored.served_level(node) == Limited.level
+        node.stop()
+        node.program = server_binary()
+        cluster.start()
+        until(lambda: {stored.served_level(each) for each in cluster.nodes} == {stored.SERVING_LEVEL}, "the level rises")
+        cluster.wait_settled()
+        assert checker.verify(load) > 0
 
 
 class OutdatedNode(security.LoginNode):

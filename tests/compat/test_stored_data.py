@@ -15,6 +15,7 @@ from waiting import until
 pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
 
 COMMITS = list(stored.SAMPLES)
+BELOW_SERVING_LEVEL = [commit for commit, content in stored.SAMPLES.items() if not content.level_19]
 WITH_ARCHIVE = [commit for commit, content in stored.SAMPLES.items() if content.full]
 TOPIC_AUTHORIZATION_FAILED = 29
 
@@ -81,6 +82,58 @@ def test_data_directories_open_whole_and_take_more_records(commit):
         cluster.start()
         assert content.read(cluster) == upgraded
         assert not [node for node in cluster.nodes if "damage" in node.log_text()]
+
+
+def wait_serving(nodes):
+    for node in nodes:
+        assert until(lambda node=node: stored.served_level(node), f"{node} serves", sample.SECONDS) == stored.SERVING_LEVEL
+
+
+def assert_absent_node_rejoins(cluster, content, expected):
+    """The last node has been absent so far."""
+    *present, absent = cluster.nodes
+    wait_serving(present)
+    present[0].admin("/admin/v1/topics", body={"topic": "new", "partitions": 1, "replication_factor": 2}, timeout=30)
+    cluster.start()
+    wait_serving([absent])
+    assert_content(cluster, content, expected["content"])
+    assert stored.read_cluster(cluster, content) == expected["cluster"]
+
+    def metadata(node):
+        status = node.admin("/admin/status")
+        placed = [(entry["topic"], entry["partition"], entry["replicas"]) for entry in status["partitions"]]
+        return placed, [entry["feature_levels"] for entry in status["nodes"]]
+
+    until(lambda: all(metadata(node) == metadata(absent) for node in present), "all nodes have the same metadata")
+    placed, levels = metadata(absent)
+    assert "new" in [topic for topic, *_ in placed]
+    assert levels == [levels[0]] * len(cluster.nodes), "the node has registered its own levels"
+
+
+@pytest.mark.parametrize("commit", slow_except(COMMITS, COMMITS[0], BELOW_SERVING_LEVEL[-1]))
+def test_data_directories_open_with_one_node_missing(commit):
+    with stored.extracted(commit) as (cluster, expected):
+        for node in cluster.nodes[:-1]:
+            node.start()
+        assert_absent_node_rejoins(cluster, stored.SAMPLES[commit], expected)
+
+
+@pytest.mark.parametrize("commit", slow_except(BELOW_SERVING_LEVEL, BELOW_SERVING_LEVEL[-1]))
+def test_data_directories_open_after_a_crash_during_the_raise_of_the_level(commit):
+    with stored.extracted(commit) as (cluster, expected):
+        present = cluster.nodes[:-1]
+        for node in present:
+            node.start()
+
+        def is_raising():
+            return any("raising the feature level" in node.log_text() for node in present)
+
+        until(is_raising, "the metadata leader begins to raise the level", sample.SECONDS, 0.001)
+        for node in present:
+            node.kill()
+        for node in present:
+            node.start()
+        assert_absent_node_rejoins(cluster, stored.SAMPLES[commit], expected)
 
 
 @pytest.mark.parametrize("commit", slow_except(WITH_ARCHIVE, WITH_ARCHIVE[0], WITH_ARCHIVE[-1]))

@@ -80,7 +80,7 @@ pub fn to_repeat(image: &MetadataImage, position: (u64, u64), archived: &Setting
 #[cfg(test)]
 mod tests {
     use chronik_acl::Role;
-    use chronik_metadata::{AccessKey, EXPIRY_LEVEL};
+    use chronik_metadata::{AccessKey, MIN_SERVING_LEVEL};
 
     use super::*;
 
@@ -123,7 +123,7 @@ mod tests {
 
     #[test]
     fn only_settings_from_after_the_snapshot_revoke_and_erase() {
-        let begin = Command::SetClusterId { cluster_id: "c".into(), level: EXPIRY_LEVEL };
+        let begin = Command::SetClusterId { cluster_id: "c".into(), level: MIN_SERVING_LEVEL };
         let snapshot = after(&MetadataImage::new(), [begin, create_key("kept"), create_key("leaked")]);
         let (topic, revoke) = (Uuid::from_u128(1), |id: &str| Command::RevokeKey { id: id.into() });
         let erase = Command::EraseTopics { topics: [(topic, "people".into())].into() };

@@ -1,9 +1,7 @@
 //! Ensures that this node archives only to the store that has the cluster's archive.
 //!
 //! The first store in which a majority of the metadata's voters [register](chronik_archive::identity) becomes
-//! the archive, and the metadata records the id of its marker. Every write then requires that marker. Below
-//! [`ARCHIVE_ID_LEVEL`] the id is kept in memory, and a store also counts if it has the cluster's settings,
-//! because older nodes do not register.
+//! the archive, and the metadata records the id of its marker. Every write then requires that marker.
 //!
 //! Must never: write a marker once an id is known, or let retention rely on uploads to another store.
 
@@ -17,7 +15,7 @@ use super::Archive;
 use chronik_archive::{Store, StoreError, identity, names, settings};
 use chronik_cluster::ProposalError;
 use chronik_metadata::timelines::Fork;
-use chronik_metadata::{ARCHIVE_ID_LEVEL, Command, is_tiered};
+use chronik_metadata::{Command, is_tiered};
 use chronik_node::base::errors::TIMEOUT;
 use chronik_raft::METADATA_GROUP;
 
@@ -101,9 +99,7 @@ impl Archive {
 
     pub(super) fn is_identified(&self) -> bool {
         let (image, state) = (self.context.metadata.image(), self.identity.state.lock());
-        state.accepted.is_some()
-            && !state.is_foreign
-            && (image.level() < ARCHIVE_ID_LEVEL || image.archive_id() == state.accepted.as_deref())
+        state.accepted.is_some() && !state.is_foreign && image.archive_id() == state.accepted.as_deref()
     }
 
     /// Returns whether the store was accepted; `false` if there is no evidence yet.
@@ -135,22 +131,17 @@ impl Archive {
         let Some(mut id) = known.or_else(|| markers.first().cloned()) else { return Ok(false) };
         if image.archive_id().is_none() && markers.contains(&id) {
             let store = store.clone().requiring(&names::marker(cluster, &id));
-            let can_record = image.level() >= ARCHIVE_ID_LEVEL;
             let nodes = identity::register(&store, cluster, self.context.id()).await?;
-            if !self.is_majority(&nodes)
-                && (can_record || settings::newest(&store, cluster, None).await?.is_none())
-            {
+            if !self.is_majority(&nodes) {
                 return Ok(false);
             }
-            if can_record {
-                metadata.propose(Command::SetArchiveId { id }, TIMEOUT).await.map_err(failed)?;
-                metadata.wait_for(Instant::now() + TIMEOUT, |image| image.archive_id().is_some()).await;
-                // Another node may have proposed first, with a marker that is newer than the listing.
-                let Some(recorded) = metadata.image().archive_id().map(ToOwned::to_owned) else {
-                    return Ok(false);
-                };
-                (id, markers) = (recorded, identity::markers(&store, cluster).await?);
-            }
+            metadata.propose(Command::SetArchiveId { id }, TIMEOUT).await.map_err(failed)?;
+            metadata.wait_for(Instant::now() + TIMEOUT, |image| image.archive_id().is_some()).await;
+            // Another node may have proposed first, with a marker that is newer than the listing.
+            let Some(recorded) = metadata.image().archive_id().map(ToOwned::to_owned) else {
+                return Ok(false);
+            };
+            (id, markers) = (recorded, identity::markers(&store, cluster).await?);
         }
         if !markers.contains(&id) {
             return Err(store.foreign(&names::marker(cluster, &id)));

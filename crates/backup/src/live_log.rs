@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Archive;
 use chronik_archive::compare::{Checksums, LiveLog};
-use chronik_cluster::calls::{CALL_TIMEOUT, CallError, JsonCall, LeaderCall, Method, PeerError, Timeouts};
+use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_node::base::context::Context;
 use chronik_partition::LivePartition;
@@ -96,16 +96,8 @@ impl LeaderLog<'_> {
         drop(self.context.caller.call_leader(self.group, RelistRequest(self.group), timeouts).await);
     }
 
-    async fn call<C: LeaderCall + Clone>(&self, request: C) -> Result<C::Reply, String> {
-        let call = |timeouts| self.context.caller.call_leader(self.group, request.clone(), timeouts);
-        // Retries at a leader of an earlier version would delay the verification by seconds for each object.
-        match call(Timeouts::once(TIMEOUTS.response)).await {
-            Err(CallError::Peer(node, PeerError::NoHandler(_))) => {
-                Err(format!("node {node} is starting, or runs version 2.5 or earlier"))
-            }
-            Err(_) => call(TIMEOUTS).await.map_err(|e| e.to_string()),
-            Ok(reply) => Ok(reply),
-        }
+    async fn call<C: LeaderCall>(&self, request: C) -> Result<C::Reply, String> {
+        self.context.caller.call_leader(self.group, request, TIMEOUTS).await.map_err(|e| e.to_string())
     }
 }
 

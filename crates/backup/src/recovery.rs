@@ -8,7 +8,7 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use chronik_archive::{StoreError, settings};
-use chronik_metadata::{MetadataImage, RECOVER_FROM_ARCHIVE_LEVEL, RecoverRequest, Restoring};
+use chronik_metadata::{MetadataImage, RecoverRequest, Restoring};
 use chronik_raft::GroupId;
 
 use super::Archive;
@@ -29,8 +29,7 @@ impl Archive {
         warnings: &mut Vec<String>,
     ) -> Result<HashMap<GroupId, Restoring>, StoreError> {
         let mut found = HashMap::new();
-        let has_archive =
-            self.context.config.object_store.is_some() && image.level() >= RECOVER_FROM_ARCHIVE_LEVEL;
+        let has_archive = self.context.config.object_store.is_some();
         let Some(current) = image.timeline().filter(|_| has_archive && !ends.is_empty()) else {
             return Ok(found);
         };

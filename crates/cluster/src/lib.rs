@@ -36,6 +36,7 @@ pub mod checksummed;
 pub mod controller;
 mod deleted;
 pub mod demotion;
+pub mod direct_upgrade;
 pub mod discovery;
 pub mod disk_usage;
 pub mod identity;

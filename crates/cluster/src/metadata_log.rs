@@ -224,6 +224,21 @@ impl MetadataLog {
         if self.wait_for(deadline, passed).await { Ok(()) } else { Err(ProposalError::TimedOut(timeout)) }
     }
 
+    /// The term in which this node leads the metadata group, once its image has all entries of the earlier leaders.
+    pub(crate) fn leading_term(&self) -> Option<u64> {
+        self.groups.get(METADATA_GROUP)?.leads().filter(|term| self.state.has_reached(*term))
+    }
+
+    /// Proposes a command once, and only while this node leads in `term`, so that it follows no entry of a later leader.
+    /// Returns `None` if the term has ended.
+    pub(crate) async fn propose_in(
+        &self,
+        term: u64,
+        command: &Command,
+    ) -> Option<Result<Outcome, MetadataError>> {
+        self.append(term, encode(command)).await
+    }
+
     async fn attempt(&self, leader: i32, body: Bytes) -> Option<Result<Outcome, MetadataError>> {
         // The recovery of the metadata proposes on a node that has no handlers.
         if leader == self.caller.me() {
@@ -236,8 +251,12 @@ impl MetadataLog {
     }
 
     async fn propose_here(&self, body: Bytes) -> Option<Result<Outcome, MetadataError>> {
+        let term = self.groups.get(METADATA_GROUP)?.leads()?;
+        self.append(term, body).await
+    }
+
+    async fn append(&self, term: u64, body: Bytes) -> Option<Result<Outcome, MetadataError>> {
         let group = self.groups.get(METADATA_GROUP)?;
-        let term = group.leads()?;
         if let Err(refusal) = self.state.check(&body) {
             // A leader that was just elected may not know yet to which feature level the cluster has gone up.
             return self.state.has_reached(term).then_some(Err(refusal));

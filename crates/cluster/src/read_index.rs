@@ -104,7 +104,7 @@ impl ReadIndex {
 
     async fn commit_index_at(&self, leader: i32) -> Option<u64> {
         match self.caller.call_node(leader, ReadIndexRequest, TIMEOUT).await {
-            // The leader runs an older version, or is starting. A write proves the same.
+            // The leader is starting. A write proves the same.
             Err(CallError::Peer(..)) if leader != self.caller.me() => {
                 self.metadata.catch_up(TIMEOUT).await.ok().map(|()| self.applied())
             }

@@ -6,9 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_util::units::bytes;
 
 use super::reports::Reports;
-use chronik_metadata::{
-    BrokerId, MetadataImage, MoveRequest, OperationKind, PLACEMENT_LEVEL, Partition, Replica, Topic,
-};
+use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, OperationKind, Partition, Replica, Topic};
 use chronik_planner::{Goal, Move, Plan};
 use chronik_raft::RaftNodeId;
 use chronik_raft::liveness::Liveness;
@@ -138,7 +136,7 @@ fn set_capacities(brokers: &mut [chronik_planner::Broker], image: &MetadataImage
 pub(crate) fn spares_pinned(image: &MetadataImage, kind: &OperationKind) -> bool {
     let is_requested = image.running_operation().is_some_and(|running| running.kind == *kind);
     let is_for_leaders = matches!(kind, OperationKind::Rebalance { leaders_only: true, .. });
-    !(is_requested && is_for_leaders && image.level() >= PLACEMENT_LEVEL)
+    !(is_requested && is_for_leaders)
 }
 
 fn planner_replica(image: &MetadataImage, replica: Replica) -> chronik_planner::Replica {

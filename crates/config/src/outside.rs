@@ -182,7 +182,7 @@ pub(super) fn from_environment(environment: &Environment) -> Result<Layer, Confi
         admin_api_key: environment.setting("CHRONIK_ADMIN_API_KEY").map(api_key).transpose()?,
         admin_tls: TlsSettings::from_environment(environment),
         object_store: ObjectStoreSettings::from_environment(environment)?,
-        newest_feature_level: whole_number(environment.setting("CHRONIK_NEWEST_FEATURE_LEVEL"), 1..=255)?,
+        newest_feature_level: whole_number(environment.setting("CHRONIK_NEWEST_FEATURE_LEVEL"), 19..=255)?,
         ..Layer::default()
     })
 }

@@ -1,6 +1,6 @@
 //! The records of `__consumer_offsets`, in Kafka's own formats: `OffsetCommitKey` 0–1 with `OffsetCommitValue` 0–4,
-//! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with the value that [`OffsetFormat`]
-//! names (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
+//! `GroupMetadataKey` 2 with `GroupMetadataValue` 0–4. This broker writes key 1 with value 3
+//! (value 1 if the client set a retention time), and key 2 with value 3. A record without a value is a tombstone.
 //! The records of the consumer protocol are in [`crate::consumer::records`], those of share groups in
 //! [`crate::share::records`], and those of Streams groups in `streams/records`.
 //!
@@ -77,16 +77,6 @@ pub struct CommittedOffset {
     /// The id of the topic that the offset was committed for: a later topic of the same name has other records. Nil
     /// if the record does not have it.
     pub topic_id: Uuid,
-}
-
-/// The version of `OffsetCommitValue` that is written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OffsetFormat {
-    /// Version 3, as in Kafka 3.9, which lag monitors such as Burrow can read. It has no field for the topic id, so the id follows
-    /// the last field, where other readers ignore it.
-    Version3,
-    /// Version 4, as in Kafka 4. Brokers before feature level 11 find the topic id only in this version.
-    Version4,
 }
 
 /// The tag of the topic's id in `OffsetCommitValue`.
@@ -182,21 +172,15 @@ impl Key {
 }
 
 impl CommittedOffset {
-    /// The value's bytes.
+    /// The value's bytes, in version 3 as in Kafka 3.9, which lag monitors such as Burrow can read. That version has no
+    /// field for the topic id, so the id follows the last field, where other readers ignore it.
     ///
     /// # Errors
     /// Metadata that is longer than 32,767 bytes.
-    pub fn encode(&self, format: OffsetFormat) -> Result<Bytes, RecordError> {
-        let version = match format {
-            _ if self.expire_timestamp_ms.is_some() => 1,
-            OffsetFormat::Version3 => 3,
-            OffsetFormat::Version4 => 4,
-        };
+    pub fn encode(&self) -> Result<Bytes, RecordError> {
+        let version = if self.expire_timestamp_ms.is_some() { 1 } else { 3 };
         let mut writer = Writer::default();
         writer.i16(version);
-        if version == 4 {
-            writer.set_compact();
-        }
         writer.i64(self.offset);
         if version >= 3 {
             writer.i32(self.leader_epoch);
@@ -206,11 +190,8 @@ impl CommittedOffset {
         if let Some(expire) = self.expire_timestamp_ms {
             writer.i64(expire);
         }
-        let topic_id = Some(self.topic_id.as_bytes().as_slice()).filter(|_| !self.topic_id.is_nil());
-        if version == 4 {
-            writer.tags(topic_id.map(|id| (TOPIC_ID, id)).as_slice());
-        } else {
-            writer.raw(topic_id.unwrap_or_default());
+        if !self.topic_id.is_nil() {
+            writer.raw(self.topic_id.as_bytes());
         }
         Ok(writer.finish())
     }
@@ -396,9 +377,7 @@ mod tests {
             let value = CommittedOffset {
                 offset, leader_epoch, metadata, commit_timestamp_ms, expire_timestamp_ms: None, topic_id,
             };
-            for format in [OffsetFormat::Version3, OffsetFormat::Version4] {
-                prop_assert_eq!(&CommittedOffset::decode(value.encode(format).unwrap()).unwrap(), &value);
-            }
+            prop_assert_eq!(CommittedOffset::decode(value.encode().unwrap()).unwrap(), value);
         }
 
         #[test]
@@ -434,7 +413,7 @@ mod tests {
             expire_timestamp_ms: Some(9),
             topic_id: Uuid::from_u128(3),
         };
-        let bytes = value.encode(OffsetFormat::Version3).unwrap();
+        let bytes = value.encode().unwrap();
         assert_eq!(&bytes[..2], [0, 1]);
         assert_eq!(CommittedOffset::decode(bytes).unwrap(), value);
     }
@@ -461,9 +440,9 @@ mod tests {
         };
         let (offset, epoch, time) = (1i64.to_be_bytes(), 2i32.to_be_bytes(), 3i64.to_be_bytes());
         let parts: [&[u8]; 7] = [&[0, 4], &offset, &epoch, &[1], &time, &[1, 0, 16], &[7; 16]];
-        assert_eq!(&value.encode(OffsetFormat::Version4).unwrap()[..], parts.concat());
+        assert_eq!(CommittedOffset::decode(parts.concat().into()).unwrap(), value);
         let parts: [&[u8]; 6] = [&[0, 3], &offset, &epoch, &[0, 0], &time, &[7; 16]];
-        assert_eq!(&value.encode(OffsetFormat::Version3).unwrap()[..], parts.concat());
+        assert_eq!(&value.encode().unwrap()[..], parts.concat());
     }
 
     #[test]

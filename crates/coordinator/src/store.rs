@@ -9,7 +9,7 @@ use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
 use crate::consumer::Partition;
-use crate::records::{CommittedOffset, OffsetFormat};
+use crate::records::CommittedOffset;
 use crate::share::StateChange;
 
 /// A record of an internal topic: its key and its value. `None` in place of the value is a tombstone.
@@ -108,9 +108,6 @@ pub trait Catalog: Send + Sync + 'static {
 
 /// The leaders of the partitions in which share groups have their state.
 pub trait SharePartitions: Send + Sync + 'static {
-    /// Whether every node can read the records and the state of share groups.
-    fn is_enabled(&self) -> bool;
-
     /// Changes the state of a group. Resolves within seconds, with a result for each change, in order. A change that has
     /// failed may still take effect, but not after a later change of the same partition.
     fn change<'a>(
@@ -203,11 +200,6 @@ pub trait StateLog: Send + Sync + 'static {
 /// What the coordinator of groups needs beside the log of `__consumer_offsets`: its part in transactions, and the topics that
 /// offsets are committed for.
 pub trait OffsetStore: StateLog + Catalog {
-    /// Whether every node can read the records of the consumer protocol.
-    fn has_consumer_protocol(&self) -> bool {
-        true
-    }
-
     /// Whether the topic was deleted and can be brought back. Offsets that were committed for it are kept.
     fn can_return(&self, _topic: Uuid) -> bool {
         false
@@ -230,11 +222,6 @@ pub trait OffsetStore: StateLog + Catalog {
     /// How long unused offsets are kept now, if that can differ from the coordinator's configuration.
     fn offsets_retention(&self) -> Option<std::time::Duration> {
         None
-    }
-
-    /// The format of new offset records, which every node must be able to read.
-    fn offset_format(&self) -> OffsetFormat {
-        OffsetFormat::Version3
     }
 
     /// Appends each step as a batch of its own, in order. Returns, once all have ended, the offset of each; `None` for a marker that

@@ -30,13 +30,12 @@ impl Resource {
     }
 }
 
-/// An object that is not copied. Older nodes read it as a [`NotCopied`].
+/// An object that is not copied.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "Received")]
 pub struct Omission {
     /// The kind of the object.
     pub resource: Resource,
-    /// The object, for display. Older nodes recognize an ACL and a user by its first word.
+    /// The object, for display.
     pub object: String,
     /// Why it is not copied.
     pub reason: String,
@@ -55,37 +54,15 @@ impl From<Omission> for NotCopied {
     }
 }
 
-/// An [`Omission`] from another node. Up to version 2.4.0, nodes send only the texts.
-#[derive(Deserialize)]
-struct Received {
-    resource: Option<Resource>,
-    object: String,
-    reason: String,
-}
-
-impl From<Received> for Omission {
-    fn from(Received { resource, object, reason }: Received) -> Self {
-        let resource = resource.unwrap_or_else(|| match object.split_once(' ') {
-            Some(("ACL", _)) => Resource::Acl,
-            Some(("user", _)) => Resource::User,
-            _ => Resource::Public,
-        });
-        Self { resource, object, reason }
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::{from_value, json, to_value};
+    use serde_json::{from_value, json};
 
     use super::*;
 
     #[test]
     fn acls_and_users_are_hidden_in_the_reports_of_every_version() {
         for (report, is_public) in [
-            (json!({"object": "ACL of User:a on orders", "reason": ""}), false),
-            (json!({"object": "user alice", "reason": ""}), false),
-            (json!({"object": "topic user", "reason": ""}), true),
             (json!({"object": "alice", "reason": "", "resource": "User"}), false),
             (json!({"object": "token t", "reason": "", "resource": "Token"}), false),
             (json!({"object": "user interface", "reason": "", "resource": "Public"}), true),
@@ -94,11 +71,5 @@ mod tests {
             assert_eq!(resource.is_visible_to(Role::Read), is_public, "{object}");
             assert!(resource.is_visible_to(Role::Admin));
         }
-    }
-
-    #[test]
-    fn an_older_node_reads_the_same_entry() {
-        let omission = Omission::new(Resource::User, "user alice", "create it here");
-        assert_eq!(from_value::<NotCopied>(to_value(&omission).unwrap()).unwrap(), omission.into());
     }
 }

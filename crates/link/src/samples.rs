@@ -6,7 +6,7 @@ use bytes::Bytes;
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchBuilder, patched_prefix};
 use chronik_metadata::link::{Link, LinkChange, LinkedTopic, Options};
-use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, LINK_LEVEL, MetadataImage, Standing};
+use chronik_metadata::{Assignment, Command, Endpoints, LEVELS, MIN_SERVING_LEVEL, MetadataImage, Standing};
 use chronik_util::HostPort;
 use uuid::Uuid;
 
@@ -38,7 +38,7 @@ pub fn image(linked: &[&str], own: &[&str]) -> MetadataImage {
             levels: LEVELS,
             standing: Standing::InitialVoter,
         },
-        Command::RaiseLevel { level: LINK_LEVEL },
+        Command::RaiseLevel { level: MIN_SERVING_LEVEL },
         LinkChange::Create(Link { id: LINK, name: "old".into(), options, ..Link::default() }).into(),
     ];
     for (number, name) in (1..).zip(linked.iter().chain(own)) {

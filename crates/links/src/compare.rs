@@ -165,7 +165,7 @@ impl Links {
     ) {
         let earlier_bounds = survey.bounds(topics).await;
         let (names, began) = (topics.iter().map(|(topic, _)| topic.name.clone()).collect(), Instant::now());
-        let (committed, errors) = survey.committed(&names, false, self.imports_states()).await;
+        let (committed, errors) = survey.committed(&names, false).await;
         let repetitions = self.repetitions(&committed, &earlier_bounds).into_iter();
         result.differences.extend(repetitions.filter(|it| it.exceeds_window).map(|it| it.text));
         let patience = COPIED_WITHIN + began.elapsed() * COPIED_WITHIN_READINGS;

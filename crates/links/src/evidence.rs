@@ -280,7 +280,7 @@ impl Links {
     ) {
         let names: BTreeSet<String> = candidates.topics.iter().map(|(topic, _)| topic.name.clone()).collect();
         let topics = &names & &intact_topics(&candidates.image, survey.link, &survey.topology);
-        let (mut committed, unknown) = survey.committed(&topics, true, self.imports_states()).await;
+        let (mut committed, unknown) = survey.committed(&topics, true).await;
         evidence.blockers.extend(unknown);
         for (group, _) in committed.iter().filter(|(group, _)| group.is_active) {
             let blocker =

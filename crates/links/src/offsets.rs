@@ -77,19 +77,16 @@ pub(super) async fn list(
 }
 
 /// Reads the offsets that the groups have in these topics. With `stable`, an open transaction is an error.
-/// `with_states` requests the whole states of share groups too.
 pub(super) async fn read(
     source: &Source,
     groups: &[SourceGroup],
     topics: &BTreeSet<String>,
     stable: bool,
-    with_states: bool,
     gauge: &Gauge,
     round: &mut Round,
 ) -> Committed {
     let (shares, groups): (Vec<_>, Vec<_>) = groups.iter().cloned().partition(|group| group.is_share_group);
-    let (mut committed, mut done) =
-        (read_share_groups(source, shares, topics, stable, with_states, round).await, 0);
+    let (mut committed, mut done) = (read_share_groups(source, shares, topics, stable, round).await, 0);
     let by_broker: Vec<_> = groups.chunk_by(|one, next| one.coordinator == next.coordinator).collect();
     for of_broker in by_broker {
         let requests = of_broker.chunks(GROUPS_PER_REQUEST).map(|batch| async move {
@@ -120,11 +117,10 @@ async fn read_share_groups(
     groups: Vec<SourceGroup>,
     topics: &BTreeSet<String>,
     is_promotion: bool,
-    with_states: bool,
     round: &mut Round,
 ) -> Committed {
     let read = |group: SourceGroup| async move {
-        (group.name.clone(), share_groups::read(source, group, topics, is_promotion, with_states).await)
+        (group.name.clone(), share_groups::read(source, group, topics, is_promotion).await)
     };
     let (mut responses, mut committed) =
         (stream::iter(groups).map(read).buffered(SHARE_GROUPS_AT_ONCE), Vec::new());
@@ -179,7 +175,7 @@ impl Links {
             round.errors.push("group offsets: some groups have no coordinator at the source".to_owned());
         }
         let groups = list(link, source, topology, round).await;
-        let committed = read(source, &groups, &topics, false, self.imports_states(), &gauge, round).await;
+        let committed = read(source, &groups, &topics, false, &gauge, round).await;
         if committed.is_empty() {
             return;
         }
@@ -282,7 +278,7 @@ impl Links {
             // The link may have copied a commit that is newer than the first reading. If this one fails, the first counts.
             let groups: Vec<_> = stored.iter().map(|(at, _)| committed[*at].0.clone()).collect();
             let topics = stored.iter().flat_map(|(at, _)| &committed[*at].1).map(|it| it.0.clone()).collect();
-            let latest = read(source, &groups, &topics, false, false, gauge, &mut Round::default()).await;
+            let latest = read(source, &groups, &topics, false, gauge, &mut Round::default()).await;
             let latest: BTreeMap<_, _> =
                 latest.into_iter().map(|(group, offsets)| (group.name, offsets)).collect();
             let (mut differences, mut differing) = (Vec::new(), Vec::new());

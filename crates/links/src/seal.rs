@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_metadata::RELINK_LEVEL;
 use chronik_metadata::link::LinkChange;
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
@@ -56,9 +55,8 @@ impl Links {
         let image = self.context.metadata.image();
         // A recovery may still append the source's records from the archive.
         image.partition(group).filter(|(_, _, assigned)| assigned.restoring.is_none())?;
-        let stores_end = image.level() >= RELINK_LEVEL;
-        let sealing = partition
-            .seal(partition.ready_term()?, stores_end, || self.context.metadata.image().is_linked(group));
+        let sealing =
+            partition.seal(partition.ready_term()?, || self.context.metadata.image().is_linked(group));
         timeout(TIMEOUT, sealing).await.ok()?.ok().map(|()| group)
     }
 }

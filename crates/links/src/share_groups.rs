@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use chronik_link::shown;
 use chronik_link::source::{Offset, Source, SourceError, SourceGroup};
-use chronik_metadata::{Command, LETTER_IDENTITY_LEVEL, SHARE_GROUPS_LEVEL};
+use chronik_metadata::Command;
 use chronik_util::units::count;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
@@ -31,9 +31,8 @@ pub(super) async fn read(
     mut group: SourceGroup,
     topics: &BTreeSet<String>,
     is_promotion: bool,
-    with_states: bool,
 ) -> Result<(SourceGroup, Vec<Offset>), SourceError> {
-    let mut offsets = source.start_offsets(&mut group, topics, with_states).await?;
+    let mut offsets = source.start_offsets(&mut group, topics).await?;
     if !offsets.is_empty() {
         group.settings = source.group_settings(&group).await?;
     }
@@ -88,11 +87,6 @@ fn repetition(group: &SourceGroup, partitions: &[(Range<i64>, Option<i64>)]) -> 
 }
 
 impl Links {
-    /// Whether every node here can store the whole state of a share partition.
-    pub(super) fn imports_states(&self) -> bool {
-        self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL
-    }
-
     /// Returns the source's offsets from a share group's start offset on, and the backlog among them if it is known. `None`
     /// if the group has not begun, or its whole state is copied.
     fn after_start(
@@ -184,9 +178,6 @@ impl Links {
         group: &str,
         offsets: &[Offset],
     ) -> Result<Vec<(Offset, ShareOffsets)>, String> {
-        if self.context.metadata.image().level() < SHARE_GROUPS_LEVEL {
-            return Err("share groups are copied once all nodes here are upgraded".to_owned());
-        }
         let (offsets, partitions): (Vec<_>, Vec<_>) = offsets
             .iter()
             .filter_map(|offset| Some((offset.clone(), (self.topic_id(offset)?, offset.1))))

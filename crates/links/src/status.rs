@@ -26,7 +26,7 @@ use chronik_node::base::errors::ServiceError;
 /// How long an error must have lasted to be a finding. A change of leader at the source passes sooner.
 const FAILING_AFTER_MS: u64 = 5_000;
 
-/// What one node asks of another about links. Only clusters of feature level 13 have any.
+/// What one node asks of another about links.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum LinkCall {
     /// Report on the partitions of this link that the node leads.

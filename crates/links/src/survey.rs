@@ -196,7 +196,6 @@ impl Survey<'_> {
         &self,
         topics: &BTreeSet<String>,
         stable: bool,
-        with_states: bool,
     ) -> (Committed, Vec<String>) {
         if self.link.options.groups.is_empty() || topics.is_empty() {
             return Default::default();
@@ -207,8 +206,7 @@ impl Survey<'_> {
         let probed = self.probe_groups(&listed).await;
         let mut unknown =
             probed.unwrap_or_else(|error| vec![format!("groups: the source may hide some: {error}")]);
-        let committed =
-            offsets::read(self.source(), &groups, topics, stable, with_states, self.gauge, &mut round).await;
+        let committed = offsets::read(self.source(), &groups, topics, stable, self.gauge, &mut round).await;
         unknown.extend(round.errors);
         unknown.extend(round.not_copied.iter().map(|it| {
             format!(

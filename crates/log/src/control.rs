@@ -36,11 +36,9 @@ const STOP_PRODUCER_CLOCK: u8 = 21;
 pub enum Control {
     /// The records below this offset are deleted (retention, `DeleteRecords`).
     LogStart(i64),
-    /// Clears the state of idempotent producers: the records so far are from another log. Written only where
-    /// every broker knows it, since restored topics need a feature level of the cluster.
+    /// Clears the state of idempotent producers: the records so far are from another log. Only stored logs have it.
     ForgetProducers,
-    /// The records below this offset are in the archive, and the replicas need not keep them on their disks (KIP-405). This and all that
-    /// follows is written only where every broker knows it: it needs a feature level of the cluster.
+    /// The records below this offset are in the archive, and the replicas need not keep them on their disks (KIP-405).
     LocalLogStart(i64),
     /// The records below this offset are deleted, and can be undeleted for a while.
     SetAside {

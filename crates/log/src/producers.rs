@@ -5,9 +5,9 @@
 //! [`Producers::check`] before it proposes a batch (through [`InFlightBatches`](super::Tail), which tracks proposed
 //! batches). Every replica calls [`Producers::record`] when it applies a batch.
 //!
-//! The replicas must agree on which producers have expired, so the leader decides that with control entries. Below
-//! feature level 16 they also expire by the time of the log, which follows the timestamps of the batches. After days
-//! without a batch, that time passes a day within seconds. So from level 16 the leader stops it.
+//! The replicas must agree on which producers have expired, so the leader decides that with control entries. In logs of
+//! earlier versions they also expire by the time of the log, which follows the timestamps of the batches. After days
+//! without a batch, that time passes a day within seconds. So the leader stops it before its first idempotent batch.
 //!
 //! An unknown producer must begin with sequence number 0. Another number is accepted only when the producer
 //! resends the same batch with nothing before it. The reason is that clients send several batches before the

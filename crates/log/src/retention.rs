@@ -2,7 +2,7 @@
 //! `retention.bytes`).
 //!
 //! Kafka deletes whole segment files. This module judges whole intervals of the time index, of at least 64 KiB
-//! and at least about a thousandth of the partition. From feature level 14, the leader refines the result by
+//! and at least about a thousandth of the partition. The leader refines the result by
 //! reading batch headers, and by the [write times](super::write_times). The rules are Kafka's:
 //!
 //! - By age, an interval is deleted when its newest record is older than `retention.ms` and all intervals

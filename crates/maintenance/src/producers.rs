@@ -14,7 +14,6 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::Maintenance;
 use chronik_config::settings;
-use chronik_metadata::PRODUCER_EXPIRY_LEVEL;
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
 use chronik_raft::GroupId;
@@ -55,7 +54,6 @@ impl Maintenance {
         let is_writable = image.partition(group).is_some_and(|(.., found)| found.restoring.is_none())
             && !image.is_linked(group);
         if let Some(partition) = self.context.partitions.get(group)
-            && image.level() >= PRODUCER_EXPIRY_LEVEL
             && is_writable
             && partition.ready_term().is_some()
         {

@@ -26,7 +26,6 @@ use parking_lot::Mutex;
 use tracing::debug;
 
 use super::Maintenance;
-use chronik_metadata::STATE_REFERENCE_LEVEL;
 use chronik_partition::LivePartition;
 use chronik_raft::{Group, GroupId, METADATA_GROUP};
 use chronik_wal::{DiskSpaceLevel, WalError};
@@ -102,9 +101,6 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let mut corrupt = None;
     loop {
         let wal = maintenance.context.groups.wal();
-        if maintenance.context.metadata.image().level() >= STATE_REFERENCE_LEVEL {
-            wal.use_state_references();
-        }
         let found = wal.group(METADATA_GROUP).damaged_entry();
         if std::mem::replace(&mut corrupt, found) != found && found.is_some() {
             // The head of the next file has a state that includes the entry.

@@ -1,6 +1,4 @@
 //! Has the WAL sort old records by partition, and passes it the settings of its disk budget.
-//!
-//! Must never: enable the segment format of [`SORTING_LEVEL`] while this node could still be downgraded.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +6,7 @@ use std::time::Duration;
 use chronik_cluster::now_ms;
 use chronik_config::settings::{DISK_BYTES_PER_SECOND, DISK_REQUESTS_PER_SECOND, SORT_AFTER};
 use chronik_log::Retention;
-use chronik_metadata::{SORTING_LEVEL, retention_bytes, retention_ms};
+use chronik_metadata::{retention_bytes, retention_ms};
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_wal::{DiskSpeed, Sorting};
 
@@ -32,10 +30,7 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         let is_explicit =
             config.is_explicit(&DISK_BYTES_PER_SECOND) || config.is_explicit(&DISK_REQUESTS_PER_SECOND);
         wal.set_disk_speed(DiskSpeed { bytes, requests, is_explicit });
-        if context.metadata.image().level() >= SORTING_LEVEL {
-            wal.use_short_headers();
-            wal.sort(config.get(&SORT_AFTER).map(|after| Sorting { after, retention: retention.clone() }));
-        }
+        wal.sort(config.get(&SORT_AFTER).map(|after| Sorting { after, retention: retention.clone() }));
         task.succeed();
         tokio::time::sleep(CHECK_INTERVAL).await;
     }

@@ -10,7 +10,6 @@ use tokio::time::{Instant, timeout};
 use tracing::warn;
 
 use super::Maintenance;
-use chronik_metadata::VALIDATION_LEVEL;
 use chronik_partition::{Checked, LivePartition, ReadError};
 
 /// How long one partition is read in one round of retention or compaction. The next round continues.
@@ -29,8 +28,7 @@ impl Maintenance {
             image.partition(partition.id()).is_none_or(|(.., found)| found.restoring.is_some());
         let is_active =
             partition.bounds().1 > 0 && partition.group().is_some_and(|group| !group.is_quiesced());
-        if image.level() >= VALIDATION_LEVEL && is_active && !is_restoring && !image.is_linked(partition.id())
-        {
+        if is_active && !is_restoring && !image.is_linked(partition.id()) {
             // After a failure, the next round tries again.
             drop(timeout(MARK_TIMEOUT, partition.propose_validation_mark()).await);
         }

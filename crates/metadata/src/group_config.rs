@@ -9,7 +9,6 @@ use std::sync::Arc;
 use super::command::Outcome;
 use super::error::MetadataError;
 use super::image::MetadataImage;
-use super::level::DEAD_LETTER_OWNER_LEVEL;
 
 /// The most groups that can have settings.
 pub(crate) const MAX_GROUPS: usize = 10_000;
@@ -37,11 +36,6 @@ impl MetadataImage {
     pub fn all_group_overrides(&self) -> GroupConfigs {
         let all = self.group_configs.iter().map(|(group, values)| (group.clone(), group_overrides(values)));
         all.filter(|(_, values)| !values.is_empty()).collect()
-    }
-
-    /// Whether every node that changes the dead-letter settings of a group also updates their owner.
-    pub fn has_dead_letter_owners(&self) -> bool {
-        self.level() >= DEAD_LETTER_OWNER_LEVEL
     }
 
     pub(super) fn alter_group_config(

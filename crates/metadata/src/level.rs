@@ -25,54 +25,7 @@ pub type Level = u32;
 /// The level of the first build that had levels. Every command that is older than levels belongs to it.
 pub const FIRST_LEVEL: Level = 1;
 
-/// The levels that this build knows.
-///
-/// 2: topics can have the setting `message.timestamp.after.max.ms`; partitions can be recovered ([`Command::Recover`]).
-/// 3: brokers can have further listeners ([`Command::SetListeners`]); there are users ([`Command::AlterUsers`]) and access control
-/// lists ([`Command::CreateAcls`]).
-/// 4: clients can have quotas ([`Command::AlterQuotas`]).
-/// 5: there is a topic of the cluster's history ([`CLUSTER_HISTORY`]); the password that a user had before can count for a while
-/// (`previous` in [`chronik_sasl::ScramCredential`]).
-/// 6: a cancelled operation says how far it came ([`Command::NoteProgress`]).
-/// 7: deleted topics can be undeleted ([`Command::UndeleteTopic`]).
-/// 8: topics can be restored from an archive ([`Command::RestoreTopic`]).
-/// 9: old records of a topic can be in the object store alone (`remote.storage.enable`); deleted records can be undeleted; a
-/// cluster can follow another one ([`Command::Follow`]); partitions are recovered with what the archive has.
-/// 10: topics can be compacted (`cleanup.policy`), and have every setting that Kafka knows; their defaults can be changed at run
-/// time ([`Command::AlterBrokerConfig`]); partitions know transactions.
-/// 11: every leader corrects the timestamp in batch headers, and partitions record from which offset on; offset records have
-/// version 3; `max.message.bytes` can be any number; replication throttles can be set on brokers; compacted logs have a
-/// rewritten prefix, and a compacted copy in the archive; producer ids differ from those of other clusters.
-/// 12: node settings can be changed at run time ([`Command::AlterNodeSettings`]); API keys can have rights to records,
-/// and leaders read records for the admin API; changes report the values that they replace ([`Command::Tracked`]), and
-/// can be undone ([`Command::Revert`]); `__consumer_offsets` can have groups of the consumer protocol, and groups can have
-/// settings ([`Command::AlterGroupConfig`]).
-/// 13: topics can have read replicas ([`Command::SetReadReplicas`]), and can be copied from another cluster over a link
-/// ([`Command::Link`]); the second replica varies among the new partitions of a leader.
-/// 14: there are subscriptions to client metrics ([`Command::AlterClientMetrics`]);
-/// links can use credentials on the nodes, map principals, and stop copying excluded topics;
-/// time limits hold at any write rate; an undo brings deleted records back; permanently deleted topics are
-/// remembered, and can be erased ([`Command::EraseTopics`]); leaders can expire idle producers.
-/// Linked topics stay linked in a restore, and promoted ones can be attached again.
-/// The store of the archive is recorded ([`Command::SetArchiveId`]).
-/// 15: the controller can repair the cluster automatically.
-/// Clients can use share groups.
-/// Slow nodes are demoted, and topics can prefer racks for their leaders (`leader.preferred.racks`).
-/// 16: dead letters are written with a principal's rights; a recovery records the first offset that it uses again.
-/// A partition's clock no longer depends on the timestamps of its records.
-/// A broker that has lost acknowledged writes gets a new incarnation ([`Command::RenewBroker`]), and a partition can be
-/// recovered from the log of a lost replica.
-/// 17: each topic is spread over the brokers by itself, an assignment at creation pins its partitions, and a rebalance
-/// of leaders keeps the pins. The controller corrects placements, and an initial voter that has never registered can be
-/// removed ([`Command::RemoveInitialVoter`]).
-/// 18: nodes sort old records by partition, into segments of format version 5.
-/// API keys can expire, and every node records the last uses of topics, users and keys.
-/// A share partition can list more discarded records, and leaders report the records that wait for a member.
-/// `__consumer_offsets` can have Streams groups.
-///
-/// Level 19: the archive has timelines, and the metadata records rollbacks and clones. A WAL checkpoint can refer to
-/// states in earlier files. Batches in dead-letter topics name their author, and lists of discarded records have an id.
-/// API keys can be bound to a Kafka principal.
+/// The levels that this build knows. It replays the entries of every level, and serves from [`MIN_SERVING_LEVEL`] on.
 ///
 /// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
@@ -81,114 +34,36 @@ pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
 pub const SAFEGUARD_LEVEL: Level = 20;
-/// The level from which a WAL checkpoint can refer to states in earlier files.
-pub const STATE_REFERENCE_LEVEL: Level = 19;
+/// The newest level of the previous release. Below it, a node runs only the metadata group, so no code outside this crate
+/// checks for this level or an older one.
+pub const MIN_SERVING_LEVEL: Level = 19;
+
+// The older levels at which the effect of a command has changed. Stored logs have entries from before them.
+
 /// The level from which the archive has timelines, and the metadata records rollbacks and clones.
-pub const TIMELINE_LEVEL: Level = 19;
-/// The level from which every coordinator knows an operator's request to delete the offsets of one topic.
-pub const OFFSET_DELETION_LEVEL: Level = 19;
-/// The level from which dead letters have an identity, and leaders export and import whole share states.
-pub const LETTER_IDENTITY_LEVEL: Level = 19;
-/// The level from which every node records the last uses of topics, users and keys.
-pub const USAGE_LEVEL: Level = 18;
-/// The level from which every node reads long lists of discarded records, and knows the requests about single offsets
-/// and waiting records of share partitions.
-pub const JOB_QUEUE_LEVEL: Level = 18;
-/// The level from which every coordinator can load Streams groups.
-pub const STREAMS_GROUPS_LEVEL: Level = 18;
-/// The level from which every node limits a bound caller of the admin API to the ACLs of its principal.
-pub const BOUND_KEY_LEVEL: Level = 19;
-/// The level from which every node rejects an expired API key.
-const KEY_EXPIRY_LEVEL: Level = 18;
-/// The level from which nodes write segments that older versions cannot read.
-pub const SORTING_LEVEL: Level = 18;
+pub(crate) const TIMELINE_LEVEL: Level = 19;
 /// The level from which assignments at creation are pins, and the controller corrects all other placements.
-pub const PLACEMENT_LEVEL: Level = 17;
-/// The level from which every node reports its agreed time, and only leaders expire producers.
-pub const AGREED_TIME_LEVEL: Level = 16;
-/// The level from which the settings of a group name the principal that has configured its dead letters.
-pub(super) const DEAD_LETTER_OWNER_LEVEL: Level = 16;
+pub(crate) const PLACEMENT_LEVEL: Level = 17;
 /// The level from which a recovery records the first offset that new records get.
-pub(super) const REUSED_OFFSETS_LEVEL: Level = 16;
+pub(crate) const REUSED_OFFSETS_LEVEL: Level = 16;
 /// The level from which the controller can repair the cluster automatically.
-pub const REPAIR_LEVEL: Level = 15;
-/// The level from which the metadata records which store has the archive.
-pub const ARCHIVE_ID_LEVEL: Level = 14;
+pub(crate) const REPAIR_LEVEL: Level = 15;
 /// The level from which time limits hold at any write rate, and deleted topics can be erased.
-pub const EXPIRY_LEVEL: Level = 14;
+pub(crate) const EXPIRY_LEVEL: Level = 14;
 /// The level from which every node can read the records and control entries of share groups.
-pub const SHARE_GROUPS_LEVEL: Level = 15;
-/// The level from which a leader can expire idle producers.
-pub const PRODUCER_EXPIRY_LEVEL: Level = 14;
-/// The level that introduced subscriptions to client metrics.
-const CLIENT_METRICS_LEVEL: Level = 14;
+pub(crate) const SHARE_GROUPS_LEVEL: Level = 15;
 /// The level from which links can use credentials on the nodes, map principals and exclude linked topics.
 pub(crate) const MANAGED_SOURCE_LEVEL: Level = 14;
-/// The level from which every node keeps leaderships away from a demoted node.
-pub const DEMOTION_LEVEL: Level = 15;
-/// The level from which topics can prefer racks for their leaders.
-const LEADER_RACKS_LEVEL: Level = 15;
 /// The level from which a broker can give up replicas and keep its data directory.
-pub const RENEWAL_LEVEL: Level = 16;
-/// The level that introduced read replicas.
-const READ_REPLICA_LEVEL: Level = 13;
+pub(crate) const RENEWAL_LEVEL: Level = 16;
 /// The level from which on the second replica varies among the new partitions of a leader.
 pub(crate) const SUCCESSOR_LEVEL: Level = 13;
 /// The level from which links can tier their topics, and these can be restored, resumed and attached again.
-pub const RELINK_LEVEL: Level = 14;
-/// The level that introduced cluster links.
-pub const LINK_LEVEL: Level = 13;
-/// The level that introduced the rights of API keys, and the calls that read records for the admin API.
-pub const RECORD_ACCESS_LEVEL: Level = 12;
+pub(crate) const RELINK_LEVEL: Level = 14;
 /// The level that introduced [`Command::Recover`].
-pub(super) const RECOVERY_LEVEL: Level = 2;
-/// The level that introduced listeners, users and access control lists.
-pub const ACCESS_LEVEL: Level = 3;
-/// The level that introduced quotas.
-pub(super) const QUOTA_LEVEL: Level = 4;
-/// The level that introduced users with two passwords.
-pub(super) const TWO_PASSWORDS_LEVEL: Level = 5;
-/// The level that introduced the topic of the cluster's history.
-pub const HISTORY_LEVEL: Level = 5;
-/// The level that introduced the progress of cancelled operations.
-pub const PROGRESS_LEVEL: Level = 6;
-/// The level that introduced deleted topics that can be undeleted.
-pub const UNDELETE_LEVEL: Level = 7;
-/// The level that introduced topics that are restored from an archive.
-pub(super) const RESTORE_LEVEL: Level = 8;
-/// The level that introduced tiered topics.
-pub(super) const TIERING_LEVEL: Level = 9;
-/// The level that introduced deleted records that can be undeleted.
-pub const UNDELETE_RECORDS_LEVEL: Level = 9;
-/// The level that introduced recoveries with what the archive has.
-pub const RECOVER_FROM_ARCHIVE_LEVEL: Level = 9;
-/// The level that introduced compacted topics.
-pub const COMPACTION_LEVEL: Level = 10;
-/// The level that introduced all of Kafka's topic settings, and settings of brokers at run time.
-const SETTINGS_LEVEL: Level = 10;
-/// The level that introduced transactions.
-pub const TRANSACTION_LEVEL: Level = 10;
-/// The level from which the metadata and the group coordinators report the values that a change replaces.
-pub const REVISION_LEVEL: Level = 12;
-/// The level that introduced standby clusters.
-pub(super) const STANDBY_LEVEL: Level = 9;
-/// The level from which every leader corrects the timestamp in batch headers.
-pub const VALIDATION_LEVEL: Level = 11;
-/// The level from which every coordinator finds the topic id in offset records of version 3.
-pub const OFFSET_RECORD_LEVEL: Level = 11;
-/// The level from which every coordinator can load groups of the consumer protocol.
-pub const CONSUMER_PROTOCOL_LEVEL: Level = 12;
-/// The level that introduced the compacted prefix of a log.
-pub const PREFIX_LEVEL: Level = 11;
-/// The level that introduced compacted copies in the archive.
-pub const COMPACTED_COPY_LEVEL: Level = 11;
+pub(crate) const RECOVERY_LEVEL: Level = 2;
 /// The level from which producer ids begin at a number that depends on the cluster id.
-pub(super) const PRODUCER_IDS_LEVEL: Level = 11;
-/// The level that introduced `max.message.bytes` above [`MAX_MESSAGE_BYTES_LIMIT`], and replication throttles
-/// on brokers.
-const WIDER_SETTINGS_LEVEL: Level = 11;
-/// The level that introduced node settings at run time.
-const NODE_SETTINGS_LEVEL: Level = 12;
+pub(crate) const PRODUCER_IDS_LEVEL: Level = 11;
 
 /// The levels of a broker that registered without naming any.
 pub(super) fn first_level_only() -> VersionRange {
@@ -207,10 +82,13 @@ fn level_of_link_change(change: &LinkChange) -> Level {
     };
     let is_new = connection.is_some_and(|it| it.credentials.is_some())
         || options.is_some_and(|it| !it.principals.is_empty());
-    if is_new { MANAGED_SOURCE_LEVEL } else { LINK_LEVEL }
+    if is_new { MANAGED_SOURCE_LEVEL } else { 13 }
 }
 
 /// Returns the level that a command needs: that of the command itself, or of the newest feature that it uses.
+///
+/// The result for a released level must never change, because it is checked again when an entry is applied. For example,
+/// an old release logged a topic with a setting of a later level, and then rejected it. A replay must do the same.
 ///
 /// Every field is named, so that the compiler demands a decision when a field is added. It cannot do so for the
 /// fields of nested types (a move, an operation, a key), nor when an old command gets a new effect: these need an
@@ -218,7 +96,7 @@ fn level_of_link_change(change: &LinkChange) -> Level {
 pub fn level_of(command: &Command) -> Level {
     match command {
         // Builds before this level take it for an ordinary topic.
-        Command::CreateTopic { name, .. } if name == CLUSTER_HISTORY => HISTORY_LEVEL,
+        Command::CreateTopic { name, .. } if name == CLUSTER_HISTORY => 5,
         Command::CreateTopic { id, .. } if *id == SHARE_GROUP_STATE_ID => SHARE_GROUPS_LEVEL,
         Command::CreateTopic { config, name: _, id: _, assignment: _, unavailable: _ } => {
             level_of_settings(config.iter().map(|(name, value)| (name, value.as_str())))
@@ -234,39 +112,37 @@ pub fn level_of(command: &Command) -> Level {
             if aborts || partitions.iter().any(|request| !request.reused.is_empty()) {
                 TIMELINE_LEVEL
             } else if is_restored {
-                RECOVER_FROM_ARCHIVE_LEVEL
+                9
             } else {
                 RECOVERY_LEVEL
             }
         }
         Command::AlterUsers { changes, hiding_key: _ } => {
-            changes.iter().map(level_of_user_change).max().unwrap_or(ACCESS_LEVEL)
+            changes.iter().map(level_of_user_change).max().unwrap_or(3)
         }
         Command::SetListeners { id: _, listeners: _ }
         | Command::CreateAcls { bindings: _ }
-        | Command::DeleteAcls { bindings: _ } => ACCESS_LEVEL,
-        Command::CreateKey { key } if key.principal.is_some() => BOUND_KEY_LEVEL,
-        Command::CreateKey { key } if key.expires_at_ms.is_some() => KEY_EXPIRY_LEVEL,
-        Command::CreateKey { key } if !key.allow.is_empty() => RECORD_ACCESS_LEVEL,
-        Command::Tracked { command } => level_of(command).max(REVISION_LEVEL),
-        Command::Revert { revision } => {
-            revision.inverse().map_or(REVISION_LEVEL, |inverse| level_of(&inverse).max(REVISION_LEVEL))
-        }
-        Command::AlterQuotas { changes: _ } => QUOTA_LEVEL,
+        | Command::DeleteAcls { bindings: _ } => 3,
+        Command::CreateKey { key } if key.principal.is_some() => 19,
+        Command::CreateKey { key } if key.expires_at_ms.is_some() => 18,
+        Command::CreateKey { key } if !key.allow.is_empty() => 12,
+        Command::Tracked { command } => level_of(command).max(12),
+        Command::Revert { revision } => revision.inverse().map_or(12, |inverse| level_of(&inverse).max(12)),
+        Command::AlterQuotas { changes: _ } => 4,
         Command::AlterBrokerConfig { changes, broker: _ } => {
             let is_new = |(name, value): (&String, &Option<String>)| {
                 THROTTLES.contains(&name.as_str())
                     || (name == "message.max.bytes" && value.as_deref().is_some_and(is_above_limit))
             };
-            if changes.iter().any(is_new) { WIDER_SETTINGS_LEVEL } else { SETTINGS_LEVEL }
+            if changes.iter().any(is_new) { 11 } else { 10 }
         }
-        Command::AlterClientMetrics { name: _, changes: _ } => CLIENT_METRICS_LEVEL,
-        Command::AlterGroupConfig { group: _, changes: _ } => CONSUMER_PROTOCOL_LEVEL,
-        Command::AlterNodeSettings { node: _, changes: _ } => NODE_SETTINGS_LEVEL,
-        Command::NoteProgress { id: _, progress: _ } => PROGRESS_LEVEL,
+        Command::AlterClientMetrics { name: _, changes: _ } => 14,
+        Command::AlterGroupConfig { group: _, changes: _ } => 12,
+        Command::AlterNodeSettings { node: _, changes: _ } => 12,
+        Command::NoteProgress { id: _, progress: _ } => 6,
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
-        | Command::UndeleteTopic { id: _, name: _ } => UNDELETE_LEVEL,
+        | Command::UndeleteTopic { id: _, name: _ } => 7,
         Command::RestoreTopic { partitions, .. }
             if partitions.iter().any(|from| !from.aborted.is_empty()) =>
         {
@@ -291,23 +167,23 @@ pub fn level_of(command: &Command) -> Level {
             let follows = partitions.iter().any(|from| from.follows);
             level_of_settings(config.iter().map(|(name, value)| (name, value.as_str()))).max(
                 if partitions.iter().any(|from| from.copy_ms.is_some()) {
-                    COMPACTED_COPY_LEVEL
+                    11
                 } else if follows {
-                    STANDBY_LEVEL
+                    9
                 } else {
-                    RESTORE_LEVEL
+                    8
                 },
             )
         }
-        Command::FinishMove { read_replicas, .. } if !read_replicas.is_empty() => READ_REPLICA_LEVEL,
-        Command::SetReadReplicas { changes: _ } => READ_REPLICA_LEVEL,
+        Command::FinishMove { read_replicas, .. } if !read_replicas.is_empty() => 13,
+        Command::SetReadReplicas { changes: _ } => 13,
         Command::EraseTopics { topics: _ }
         | Command::ConfirmErasure { topics: _, broker: _, unverified: _ } => EXPIRY_LEVEL,
         Command::Link { change } => level_of_link_change(change),
         Command::SetRepairPhase { id: _, phase: _ } => REPAIR_LEVEL,
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
-        Command::SetArchiveId { id: _ } => ARCHIVE_ID_LEVEL,
+        Command::SetArchiveId { id: _ } => 14,
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::Promote { max_ends, .. } if !max_ends.is_empty() => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }
@@ -321,8 +197,8 @@ pub fn level_of(command: &Command) -> Level {
         Command::ChangeTimelines { current: _, change: _ }
         | Command::Promote { aborted: _, max_ends: _ }
         | Command::RecordTransactionCheck { check: _ } => TIMELINE_LEVEL,
-        Command::Follow { cluster: _ } => STANDBY_LEVEL,
-        Command::FinishRestore { group: _ } => RESTORE_LEVEL,
+        Command::Follow { cluster: _ } => 9,
+        Command::FinishRestore { group: _ } => 8,
         Command::SetClusterId { cluster_id: _, level: _ }
         | Command::RaiseLevel { level: _ }
         | Command::RegisterBroker {
@@ -352,17 +228,15 @@ pub fn level_of(command: &Command) -> Level {
     }
 }
 
-/// Builds before `TWO_PASSWORDS_LEVEL` would ignore the previous password that a credential keeps.
+/// Builds before level 5 would ignore the previous password that a credential keeps.
 fn level_of_user_change(change: &UserChange) -> Level {
     match change {
-        UserChange::Set { credential, user: _ } if credential.has_previous() => TWO_PASSWORDS_LEVEL,
-        UserChange::Set { credential: _, user: _ } | UserChange::Remove { user: _, mechanism: _ } => {
-            ACCESS_LEVEL
-        }
+        UserChange::Set { credential, user: _ } if credential.has_previous() => 5,
+        UserChange::Set { credential: _, user: _ } | UserChange::Remove { user: _, mechanism: _ } => 3,
     }
 }
 
-/// The topic settings that [`SETTINGS_LEVEL`] brought.
+/// The topic settings that level 10 brought.
 const NEW_SETTINGS: [&str; 12] = [
     "compression.gzip.level",
     "compression.lz4.level",
@@ -386,17 +260,17 @@ fn is_above_limit(max_message_bytes: &str) -> bool {
 /// reject them.
 fn level_of_settings<'a>(settings: impl Iterator<Item = (&'a String, &'a str)>) -> Level {
     let level = |(name, value): (&String, &str)| match name.as_str() {
-        CLEANUP_POLICY if is_compacted(value) => COMPACTION_LEVEL,
-        CLEANUP_POLICY if value.is_empty() => SETTINGS_LEVEL,
-        COMPRESSION_TYPE if value != PRODUCER => SETTINGS_LEVEL,
-        TIMESTAMP_TYPE if value != CREATE_TIME => SETTINGS_LEVEL,
-        RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => SETTINGS_LEVEL,
-        MAX_MESSAGE_BYTES if is_above_limit(value) => WIDER_SETTINGS_LEVEL,
-        LEADER_RACKS => LEADER_RACKS_LEVEL,
+        CLEANUP_POLICY if is_compacted(value) => 10,
+        CLEANUP_POLICY if value.is_empty() => 10,
+        COMPRESSION_TYPE if value != PRODUCER => 10,
+        TIMESTAMP_TYPE if value != CREATE_TIME => 10,
+        RETENTION_BYTES if value.parse::<i64>().is_ok_and(|bytes| bytes < -1) => 10,
+        MAX_MESSAGE_BYTES if is_above_limit(value) => 11,
+        LEADER_RACKS => 15,
         MAX_TIMESTAMP_AHEAD => 2,
-        READ_REPLICA_RACKS => READ_REPLICA_LEVEL,
-        REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => TIERING_LEVEL,
-        name if NEW_SETTINGS.contains(&name) => SETTINGS_LEVEL,
+        READ_REPLICA_RACKS => 13,
+        REMOTE_STORAGE_ENABLE | LOCAL_RETENTION_MS | LOCAL_RETENTION_BYTES => 9,
+        name if NEW_SETTINGS.contains(&name) => 10,
         _ => FIRST_LEVEL,
     };
     settings.map(level).max().unwrap_or(FIRST_LEVEL)

@@ -347,7 +347,7 @@ impl LinkChange {
         }
     }
 
-    /// Whether the change needs [`RELINK_LEVEL`].
+    /// Whether the change needs `RELINK_LEVEL`.
     pub(crate) fn needs_relink_level(&self) -> bool {
         match self {
             Self::Adopt(..) | Self::FollowOrigin(..) | Self::ForgetPromoted(..) => true,
@@ -359,7 +359,7 @@ impl LinkChange {
         }
     }
 
-    /// Whether the change needs [`TIMELINE_LEVEL`](crate::TIMELINE_LEVEL).
+    /// Whether the change needs `TIMELINE_LEVEL`.
     pub(crate) fn needs_timeline_level(&self) -> bool {
         matches!(self, Self::AddFaults(faults) if faults.iter().any(|(_, fault)| fault.kind == FaultKind::Undecided))
     }

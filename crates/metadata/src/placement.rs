@@ -35,7 +35,7 @@ pub struct Candidate<'a> {
     pub is_preferred: bool,
     /// What it carries before this placement.
     pub load: Load,
-    /// Its share of the topic; `None` below [`PLACEMENT_LEVEL`](crate::PLACEMENT_LEVEL), which ignores that.
+    /// Its share of the topic; `None` below `PLACEMENT_LEVEL`, which ignores that.
     pub topic_load: Option<Load>,
 }
 

@@ -35,7 +35,7 @@ pub enum RepairPhase {
 pub(super) struct Repairs {
     pub(super) is_default: bool,
     pub(super) phases: BTreeMap<BrokerId, RepairPhase>,
-    /// The next group and the next incarnation when the cluster reached [`PLACEMENT_LEVEL`].
+    /// The next group and the next incarnation when the cluster reached `PLACEMENT_LEVEL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     inherited_below: Option<(GroupId, u32)>,
 }
@@ -47,7 +47,7 @@ impl Repairs {
 }
 
 impl MetadataImage {
-    /// Whether the cluster was created at [`REPAIR_LEVEL`](super::REPAIR_LEVEL) or above, rather than upgraded to it.
+    /// Whether the cluster was created at `REPAIR_LEVEL` or above, rather than upgraded to it.
     pub fn repairs_by_default(&self) -> bool {
         self.repairs.is_default
     }
@@ -57,7 +57,7 @@ impl MetadataImage {
         self.repairs.phases.get(&id).copied()
     }
 
-    /// Whether the partition's replicas date from before [`PLACEMENT_LEVEL`]. An operator may have assigned them, so the
+    /// Whether the partition's replicas date from before `PLACEMENT_LEVEL`. An operator may have assigned them, so the
     /// controller does not correct them before an operator has rebalanced all topics.
     pub fn has_inherited_placement(&self, partition: &Partition) -> bool {
         let is_older = |(group, incarnation)| {

@@ -11,11 +11,10 @@ use chronik_util::VersionRange;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::level::TIMELINE_LEVEL;
 use crate::link::Link;
 use crate::timelines::Fork;
-use crate::{
-    BrokerId, Command, Endpoints, MetadataError, MetadataImage, Partition, Renewal, Replica, TIMELINE_LEVEL,
-};
+use crate::{BrokerId, Command, Endpoints, MetadataError, MetadataImage, Partition, Renewal, Replica};
 
 /// The most producer ids that are skipped at random, so that two rollbacks to the same snapshots use different ones.
 const MAX_RANDOM_SKIP: u64 = 1 << 42;

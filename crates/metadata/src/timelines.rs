@@ -388,7 +388,8 @@ impl MetadataImage {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Command, TIMELINE_LEVEL};
+    use crate::Command;
+    use crate::level::TIMELINE_LEVEL;
 
     fn cluster() -> MetadataImage {
         let mut image = MetadataImage::new();

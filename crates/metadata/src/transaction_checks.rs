@@ -8,9 +8,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    BrokerId, GroupId, MetadataImage, Outcome, Partition, Recovery, TIMELINE_LEVEL, TRANSACTION_STATE,
-};
+use crate::level::TIMELINE_LEVEL;
+use crate::{BrokerId, GroupId, MetadataImage, Outcome, Partition, Recovery, TRANSACTION_STATE};
 
 /// For how long health reports a recovery, in milliseconds. An older one is not checked.
 pub const LOSS_REPORTED_MS: i64 = 7 * 24 * 60 * 60 * 1000;

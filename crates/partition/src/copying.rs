@@ -126,11 +126,9 @@ impl LivePartition {
     /// Ends the copying: aborts the open transactions, and forgets the source's producers. On return a quorum has that.
     ///
     /// `is_read_only` says whether this node still rejects producers. If it does not, an earlier leader has done the work.
-    /// `stores_end` needs feature level 14.
     pub async fn seal(
         self: &Arc<Self>,
         term: u64,
-        stores_end: bool,
         is_read_only: impl Fn() -> bool,
     ) -> Result<(), AppendError> {
         *self.is_sealed.lock().await = true;
@@ -145,8 +143,6 @@ impl LivePartition {
                 aborted.unwrap_or(Err(AppendError::NotLeader))?;
             }
         }
-        let end = self.bounds().1;
-        let control = if stores_end { Control::Seal(end) } else { Control::ForgetCopied(end) };
-        if is_read_only() { self.propose(term, control).await } else { Ok(()) }
+        if is_read_only() { self.propose(term, Control::Seal(self.bounds().1)).await } else { Ok(()) }
     }
 }

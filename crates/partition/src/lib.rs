@@ -152,8 +152,6 @@ pub struct NodeWide {
     queued: AtomicUsize,
     tick: Arc<tick::BatchingTick>,
     is_any_broken: AtomicBool,
-    /// See [`NodeWide::stop_producer_clocks`].
-    stops_producer_clocks: AtomicBool,
     /// The source of records that are only in the archive.
     remote_log: remote_log::RemoteLogCell,
     /// Limits how many batches are decompressed at a time to look at their timestamps.
@@ -177,7 +175,6 @@ impl Default for NodeWide {
             queued: AtomicUsize::default(),
             tick: Arc::default(),
             is_any_broken: AtomicBool::new(false),
-            stops_producer_clocks: AtomicBool::new(false),
             remote_log: remote_log::RemoteLogCell::new(),
             expanding: Arc::new(Semaphore::new(offsets::EXPANDED_AT_ONCE)),
         }
@@ -189,12 +186,6 @@ impl NodeWide {
     /// for one.
     pub fn is_any_broken(&self) -> bool {
         self.is_any_broken.load(Ordering::Acquire)
-    }
-
-    /// Has each leader append [`chronik_log::Control::StopProducerClock`] before its next idempotent batch. Every node
-    /// must know that entry.
-    pub fn stop_producer_clocks(&self) {
-        self.stops_producer_clocks.store(true, Ordering::Relaxed);
     }
 
     /// Sets the source of the settings for deliveries that end without a request. Only the first call counts.

@@ -84,9 +84,7 @@ pub(super) async fn run(partition: Arc<LivePartition>) {
 /// Whether the timestamp of a queued batch could expire other producers, and a control entry can prevent that.
 fn must_stop_producer_clock(partition: &LivePartition) -> bool {
     let has_running_clock = partition.state.lock().producers().has_running_clock();
-    has_running_clock
-        && partition.node.stops_producer_clocks.load(Ordering::Relaxed)
-        && partition.has_queued_sequenced()
+    has_running_clock && partition.has_queued_sequenced()
 }
 
 pub(super) async fn next_permit(partition: &LivePartition) -> Permit {

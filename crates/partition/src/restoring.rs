@@ -17,7 +17,7 @@ use futures::future::join_all;
 use tracing::warn;
 
 use super::{AppendError, LivePartition, OpenTransaction};
-use chronik_log::{Control, Marker, Outcome, ProducerEpoch, batches, gap};
+use chronik_log::{Marker, Outcome, ProducerEpoch, batches, gap};
 
 /// The most offsets without records in one batch.
 const MAX_GAP: i64 = 1 << 30;
@@ -89,10 +89,7 @@ impl LivePartition {
 
     /// Aborts the undecided transactions, so that no coordinator commits them once the partition accepts writes.
     pub async fn abort_undecided(self: &Arc<Self>, term: u64) -> Result<(), AppendError> {
-        self.abort_all(term, &self.undecided()).await
-    }
-
-    async fn abort_all(self: &Arc<Self>, term: u64, open: &[OpenTransaction]) -> Result<(), AppendError> {
+        let open = self.undecided();
         for aborted in join_all(open.iter().map(|open| self.append_marker(open.abandon(), Some(term)))).await
         {
             aborted.unwrap_or(Err(AppendError::NotLeader))?;
@@ -121,12 +118,5 @@ impl LivePartition {
             let (count, batch) = marker.map_or_else(|| (wide, gap(wide)), |marker| (1, marker.encode(-1)));
             self.propose_as_is(term, end, vec![(count, vec![batch])]).await?;
         }
-    }
-
-    /// Forgets the idempotent producers: those of the restored records wrote to another log. A producer that has the id of one of them
-    /// begins here like any other. Their open transactions are aborted, since no coordinator will ever end them here.
-    pub async fn forget_producers(self: &Arc<Self>, term: u64) -> Result<(), AppendError> {
-        self.abort_all(term, &self.open_transactions()).await?;
-        self.propose(term, Control::ForgetProducers).await
     }
 }

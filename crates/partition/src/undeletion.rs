@@ -34,7 +34,7 @@ impl LivePartition {
         Ok(self.bounds().0)
     }
 
-    /// Like [`Self::undelete`], for the records from `offset` on. Needs feature level 14.
+    /// Like [`Self::undelete`], for the records from `offset` on.
     pub async fn undelete_from(&self, offset: i64) -> Result<i64, AppendError> {
         let (_, term) = self.ready().await?;
         self.propose(term, Control::UndeleteFrom(offset.max(0))).await?;
@@ -52,7 +52,7 @@ impl LivePartition {
         self.state.lock().baseline()
     }
 
-    /// Proposes a [`Control::Retain`], which needs feature level 14. Returns the log start offset.
+    /// Proposes a [`Control::Retain`]. Returns the log start offset.
     pub async fn retain(
         &self,
         baseline: Retention,

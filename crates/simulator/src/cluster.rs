@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_config::{Formation, NodeConfig, Peer, Seed};
-use chronik_metadata::LEVELS;
+use chronik_metadata::{LEVELS, MIN_SERVING_LEVEL};
 use parking_lot::Mutex;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -53,7 +53,10 @@ impl Cluster {
     /// version. With an odd seed they find each other by DNS.
     pub fn new(size: MachineId, seed: u64, trace: Trace, store: Option<SharedStore>) -> Self {
         let mut cluster = Self::empty(seed, trace, store);
-        let older = cluster.random.random_ratio(1, 3).then(|| cluster.random.random_range(1..LEVELS.newest));
+        let older = cluster
+            .random
+            .random_ratio(1, 3)
+            .then(|| cluster.random.random_range(MIN_SERVING_LEVEL..LEVELS.newest));
         cluster.settings.old_level = older.filter(|_| cluster.store.is_none());
         cluster.bootstrap(size, seed)
     }

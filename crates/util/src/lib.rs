@@ -30,7 +30,7 @@ pub use host_port::{HostPort, HostPortError};
 pub use latency::{Latency, LatencyHistogram};
 pub use local_host::{is_local_host, may_use_proxy};
 pub use suggest::nearest;
-pub use versions::VersionRange;
+pub use versions::{UPGRADE_REMEDY, VersionRange};
 
 /// The smallest majority of this many voters.
 pub fn majority(voters: usize) -> usize {

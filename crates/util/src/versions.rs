@@ -5,6 +5,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// The remedy for a node whose version is too old for a rolling upgrade.
+pub const UPGRADE_REMEDY: &str =
+    "upgrade all nodes to 2.6 first, or stop all nodes and start them with the new version";
+
 /// The versions of something that one side knows: all from the oldest to the newest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct VersionRange {

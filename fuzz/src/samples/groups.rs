@@ -1,7 +1,7 @@
 //! See [`crate::groups`].
 
 use chronik_admin_types::v1::{AuditEntry, ChangedValue, Event, EventKind};
-use chronik_coordinator::records::{CommittedOffset, GroupMetadata, Key, MemberMetadata, OffsetFormat};
+use chronik_coordinator::records::{CommittedOffset, GroupMetadata, Key, MemberMetadata};
 use chronik_history::{Entry, entry};
 use kafka_protocol::protocol::StrBytes;
 use serde_json::{Value, to_value};
@@ -54,8 +54,8 @@ fn stored() -> Vec<(Vec<u8>, Vec<u8>)> {
     let key = |partition| Key::Offset { group: text(GROUP), topic: text("t"), partition };
     let records = [
         (Key::Group { group: text(GROUP) }.encode(), group.encode()),
-        (key(0).encode(), offset(None).encode(OffsetFormat::Version4)),
-        (key(1).encode(), offset(Some(BEGIN_MS + 1000)).encode(OffsetFormat::Version3)),
+        (key(0).encode(), offset(None).encode()),
+        (key(1).encode(), offset(Some(BEGIN_MS + 1000)).encode()),
         (key(2).encode(), Ok(bytes::Bytes::new())),
     ];
     records

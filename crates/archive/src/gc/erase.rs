@@ -87,7 +87,7 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
-    use chronik_metadata::{Command, EXPIRY_LEVEL, MetadataImage};
+    use chronik_metadata::{Command, MIN_SERVING_LEVEL, MetadataImage};
 
     use super::*;
     use crate::gc::tails::sweep;
@@ -153,7 +153,7 @@ mod tests {
     #[tokio::test]
     async fn a_sweep_makes_no_segment_of_an_erased_topic() {
         let ((store, ..), mut image) = (with_tail().await, MetadataImage::new());
-        image.apply(Command::SetClusterId { cluster_id: "c".into(), level: EXPIRY_LEVEL }).unwrap();
+        image.apply(Command::SetClusterId { cluster_id: "c".into(), level: MIN_SERVING_LEVEL }).unwrap();
         image.apply(Command::EraseTopics { topics: [(ERASED, "a".into())].into() }).unwrap();
         assert_eq!(sweep(&store, "c", 1, &image, Schedule::of(Duration::ZERO), 10).await, Ok(1));
         assert_eq!((copies(&store, "c", "secret").await, copies(&store, "c", "public").await), (0, 1));

@@ -11,7 +11,7 @@ use chronik_archive::access::{self, Way};
 use chronik_archive::group_settings;
 use chronik_archive::settings::Settings;
 use chronik_cluster::ProposalError;
-use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, Command};
+use chronik_metadata::Command;
 use chronik_node::base::caller::Caller;
 
 use super::TIMEOUT;
@@ -48,8 +48,7 @@ impl Archive {
         only: Option<BTreeSet<&str>>,
     ) -> Vec<Command> {
         let image = self.context.metadata.image();
-        let mut theirs =
-            settings.groups.clone().filter(|_| image.level() >= CONSUMER_PROTOCOL_LEVEL).unwrap_or_default();
+        let mut theirs = settings.groups.clone().unwrap_or_default();
         if let Some(only) = only {
             theirs.retain(|group, _| {
                 only.contains(group.as_str()) && !image.group_configs().contains_key(group)

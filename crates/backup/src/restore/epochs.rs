@@ -4,7 +4,6 @@
 use chronik_archive::search::Search;
 use chronik_link::epochs;
 use chronik_log::epochs::leader_epoch;
-use chronik_metadata::RELINK_LEVEL;
 use futures::{StreamExt, stream};
 
 use super::records::LedPartition;
@@ -16,10 +15,6 @@ const AT_ONCE: usize = 64;
 impl Archive {
     /// Raises the leader epochs that are too low. That ends the terms of these partitions.
     pub(crate) async fn raise_leader_epochs(&self, search: &Search, led: &[LedPartition]) {
-        // Without a seal, a higher epoch would send consumers back to the log start.
-        if self.context.metadata.image().level() < RELINK_LEVEL {
-            return;
-        }
         let raise = async |LedPartition { partition, term, from, .. }: &LedPartition| {
             let original = leader_epoch(search.bounds(from.topic, from.partition).term());
             if let Some(epoch) = epochs::required(*term, original) {

@@ -176,8 +176,9 @@ impl Archive {
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
-        let shares = self.check_shares(&search, &chosen).await?;
-        gaps.extend(self.share_warning(&shares));
+        let mut shares = shares::ArchivedShares::of(chosen.iter().map(|topic| topic.id));
+        shares.read(&search).await.map_err(|e| lost(&e))?;
+        gaps.extend(shares.warning());
         let names: Vec<_> =
             chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
         let (mut topics, mut unobstructed) = (Vec::new(), BTreeSet::new());

@@ -13,7 +13,7 @@ use chronik_coordinator::records::{CommittedOffset, Key};
 use chronik_coordinator::{Logged, StateRecord, is_copy};
 use chronik_link::shown;
 use chronik_log::Outcome;
-use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, LINK_LEVEL};
+use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS};
 use chronik_util::retry::{Backoff, retry};
 use tokio::time::Instant;
 use tracing::warn;
@@ -74,7 +74,7 @@ impl Archive {
         are_copies: bool,
         replaces: bool,
     ) -> bool {
-        if are_copies && self.context.metadata.image().level() >= LINK_LEVEL {
+        if are_copies {
             let store = || self.consumer_groups.store_linked_offsets(group, offsets.clone(), false);
             match retry(Instant::now() + STORED_WITHIN, Backoff::POLL, store).await {
                 Ok(true) => return true,

@@ -3,21 +3,17 @@
 //! Each leader does it before its partition serves share consumers. A standby does it in every round, because a
 //! promotion may not reach the archive.
 //!
-//! Must never: leave a state that covers offsets beyond the restored log, or store one in a format of a later feature level.
+//! Must never: leave a state that covers offsets beyond the restored log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_archive::StoreError;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
-use chronik_archive::settings::TopicSettings;
 use chronik_coordinator::Logged;
 use chronik_coordinator::share_snapshot::ShareSnapshots;
 use chronik_log::share::ShareState;
-use chronik_metadata::{
-    JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, Restoring, SHARE_GROUP_STATE_ID, SHARE_GROUPS_LEVEL,
-};
+use chronik_metadata::{Restoring, SHARE_GROUP_STATE_ID};
 use chronik_partition::{LivePartition, ShareError};
 use chronik_raft::GroupId;
 use parking_lot::Mutex;
@@ -25,14 +21,11 @@ use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::Archive;
-use chronik_node::base::errors::{ServiceError, conflict};
 use chronik_node::coordinators::share_copy::REFRESH_INTERVAL;
 use chronik_node::coordinators::state_topic::visit_batch;
 
 const INCOMPLETE: &str = "the archive lacks a part of __share_group_state, so share groups may have earlier positions or none; \
     check them with chronikctl group describe before their consumers start";
-const NEEDS_UPGRADE: &str =
-    "the archive has share groups, which this cluster can store only when all its nodes are upgraded";
 
 /// The share groups of some topics in an archive.
 pub struct ArchivedShares {
@@ -56,6 +49,11 @@ impl ArchivedShares {
     /// The share groups of these topics, none of which is read yet.
     pub fn of(topics: impl IntoIterator<Item = Uuid>) -> Self {
         Self { snapshots: ShareSnapshots::of(topics), cursors: BTreeMap::new(), imported: Mutex::default() }
+    }
+
+    /// Why share groups may not get their positions.
+    pub(crate) fn warning(&self) -> Option<String> {
+        self.cursors.values().any(|cursor| cursor.missing_since.is_some()).then(|| INCOMPLETE.to_owned())
     }
 
     /// Applies what is new. The search must include the state topic.
@@ -138,32 +136,6 @@ pub(super) async fn read_by_time(
 }
 
 impl Archive {
-    pub(super) fn has_share_groups(&self) -> bool {
-        self.context.metadata.image().level() >= SHARE_GROUPS_LEVEL
-    }
-
-    /// Why share groups may not get their positions.
-    pub(crate) fn share_warning(&self, shares: &ArchivedShares) -> Option<String> {
-        if !self.has_share_groups() && !shares.snapshots.all_groups().is_empty() {
-            return Some(NEEDS_UPGRADE.to_owned());
-        }
-        shares.cursors.values().any(|cursor| cursor.missing_since.is_some()).then(|| INCOMPLETE.to_owned())
-    }
-
-    /// Reads the share groups of topics that a request is about to restore, and rejects a request that would lose them.
-    pub(super) async fn check_shares(
-        &self,
-        search: &Search,
-        topics: &[&TopicSettings],
-    ) -> Result<ArchivedShares, ServiceError> {
-        let mut shares = ArchivedShares::of(topics.iter().map(|topic| topic.id));
-        shares.read(search).await.map_err(|e| super::lost(&e))?;
-        if self.has_share_groups() || shares.snapshots.all_groups().is_empty() {
-            return Ok(shares);
-        }
-        Err(conflict(InvalidRequest, NEEDS_UPGRADE, "finish the upgrade, and try again"))
-    }
-
     /// Stores the states of a partition that this node leads. A group that has begun here keeps its own.
     pub(crate) async fn import_shares(
         &self,
@@ -171,9 +143,6 @@ impl Archive {
         partition: &Arc<LivePartition>,
         from: &Restoring,
     ) -> Result<(), ShareError> {
-        if !self.has_share_groups() {
-            return Ok(());
-        }
         let (start, end) = partition.bounds();
         let states = shares.snapshots.restored(from.topic, from.partition, &(start..end));
         for (group, _) in partition.share_groups() {
@@ -182,14 +151,7 @@ impl Archive {
                 partition.import_share(&group, None).await?;
             }
         }
-        let level = self.context.metadata.image().level();
-        for (group, mut state) in states {
-            if level < LETTER_IDENTITY_LEVEL {
-                state.remove_list_id();
-            }
-            if level < JOB_QUEUE_LEVEL {
-                state.shorten_list();
-            }
+        for (group, state) in states {
             let key = (partition.id(), group.to_owned());
             if shares.imported.lock().remove(&key).as_ref() != Some(&state) {
                 partition.import_share(group, Some(state.clone())).await?;

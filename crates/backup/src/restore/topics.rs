@@ -6,7 +6,7 @@ use chronik_archive::StoreError;
 use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::settings::{Settings, TopicSettings};
 use chronik_cluster::ProposalError;
-use chronik_metadata::{COMPACTED_COPY_LEVEL, Command, MetadataError, RELINK_LEVEL, Restoring};
+use chronik_metadata::{Command, MetadataError, Restoring};
 use futures::{StreamExt, TryStreamExt};
 use twox_hash::XxHash3_64;
 use uuid::{Builder, Uuid};
@@ -49,11 +49,8 @@ impl Archive {
         goal: Goal<'_>,
     ) -> Result<Vec<Restoring>, StoreError> {
         let follows = matches!(goal, Goal::Follow(_));
-        let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
         let extent = async |partition| {
-            let log = search
-                .log(topic.id, partition, if has_copies { Copies::Best } else { Copies::Only(None) })
-                .await?;
+            let log = search.log(topic.id, partition, Copies::Best).await?;
             let Extent { mut start, mut end, .. } = log.extent(&search.store).await?.unwrap_or_default();
             let mut aborted = Vec::new();
             match goal {
@@ -72,7 +69,7 @@ impl Archive {
             }
             let missing = log.lacks(&(start..end));
             let (cluster, topic, copy_ms) = (cluster.to_owned(), topic.id, log.copy.map(|copy| copy.ms));
-            let at_ms = search.at_ms.filter(|_| self.has_share_groups());
+            let at_ms = search.at_ms;
             Ok(Restoring {
                 cluster,
                 topic,
@@ -137,7 +134,7 @@ impl Archive {
             config.extend(RETENTION.map(|name| (name.to_owned(), "-1".to_owned())));
         }
         // Under another name it is an ordinary topic, which no link could continue.
-        let stays_linked = name == from.name && self.context.metadata.image().level() >= RELINK_LEVEL;
+        let stays_linked = name == from.name;
         let command = Command::RestoreTopic {
             name: name.to_owned(),
             id,

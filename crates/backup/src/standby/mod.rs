@@ -242,7 +242,7 @@ impl Archive {
         shares
             .read(&Search::begin(self.store().await?, cluster, &[SHARE_GROUP_STATE_ID].into(), None).await?)
             .await?;
-        obstacles.extend(self.share_warning(&shares));
+        obstacles.extend(shares.warning());
         Ok(shares.snapshots.all_groups().len() as u64)
     }
 

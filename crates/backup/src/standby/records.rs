@@ -221,8 +221,7 @@ impl Archive {
         // A promotion may not reach the archive.
         self.raise_leader_epochs(search, &followers).await;
         looks.clear();
-        let mut errors =
-            Vec::from_iter(read.err().map(|e| e.to_string()).or_else(|| self.share_warning(shares)));
+        let mut errors = Vec::from_iter(read.err().map(|e| e.to_string()).or_else(|| shares.warning()));
         for (group, look, result) in done {
             looks.insert(group, look);
             errors.extend(result.err());

@@ -28,8 +28,8 @@ use chronik_archive::search::Search;
 use chronik_archive::timelines::{HEARTBEAT_INTERVAL, claims};
 use chronik_archive::{RemoteSegment, Store, StoreError, names};
 use chronik_log::epochs::leader_epoch;
+use chronik_metadata::Outcome;
 use chronik_metadata::timelines::{Claim, Fence, Fork, TimelineChange};
-use chronik_metadata::{Outcome, TIMELINE_LEVEL};
 use chronik_node::base::context::Context;
 use chronik_partition::LivePartition;
 
@@ -59,7 +59,7 @@ pub(super) struct WriterState {
     last: Option<(u64, Instant)>,
     /// The number of the last claim that was listed. A copy that begins to write later makes a claim after it.
     listed: u64,
-    /// Set before the metadata records it, which needs a quorum and [`TIMELINE_LEVEL`].
+    /// Set before the metadata records it, which needs a quorum.
     fork: Option<Fork>,
     /// The tails and indexes of a timeline that had no claims.
     unclaimed: Option<Search>,
@@ -106,7 +106,7 @@ impl Archive {
     /// Whether this process has yet to accept the timeline or to make its first claim there.
     pub(crate) fn needs_first_claim(&self) -> bool {
         let state = self.writer_state();
-        !state.is_accepted || state.last.is_none() && self.context.metadata.image().level() >= TIMELINE_LEVEL
+        !state.is_accepted || state.last.is_none()
     }
 
     /// Whether this node must make a claim to show that the timeline is in use, or to learn that a fence was deleted.
@@ -124,9 +124,6 @@ impl Archive {
         let is_first = self.writable(timeline)?.last.is_none();
         if is_first {
             Box::pin(self.accept(store, timeline)).await?;
-        }
-        if self.context.metadata.image().level() < TIMELINE_LEVEL {
-            return Ok(0);
         }
         let (node, process, location) =
             (self.context.id(), self.writer.process, self.writer.location.encode());

@@ -29,7 +29,7 @@ use chronik_archive::inherit::SharedSegments;
 use chronik_archive::{PartitionKey, Store, StoreError, fences, names, timelines};
 use chronik_cluster::now_ms;
 use chronik_metadata::timelines::{CLONE_PREFIX, EarlierTimeline, Fork, TimelineChange, owner_of};
-use chronik_metadata::{Command, Outcome, TIMELINE_LEVEL};
+use chronik_metadata::{Command, Outcome};
 use chronik_node::base::tasks::Task;
 use chronik_partition::LivePartition;
 
@@ -74,7 +74,6 @@ impl Archive {
     /// Fails with the cause and the remedy if the cluster must leave its timeline.
     pub(super) fn check_not_paused(&self) -> Result<(), StoreError> {
         let Some(fork) = self.fork() else { return Ok(()) };
-        let image = self.context.metadata.image();
         let cause = match fork {
             Fork::Rollback => "this cluster was rolled back",
             Fork::Clone => "this cluster is a clone",
@@ -91,12 +90,7 @@ impl Archive {
             _ if self.is_location_confirmed() == Some(false) => location::RELOCATED,
             Fork::Rollback | Fork::Divergence => "a new timeline begins automatically",
         };
-        let condition = if image.level() < TIMELINE_LEVEL {
-            format!(" once the cluster has feature level {TIMELINE_LEVEL}")
-        } else {
-            String::new()
-        };
-        Err(StoreError::Paused(format!("{cause}; {remedy}{condition}")))
+        Err(StoreError::Paused(format!("{cause}; {remedy}")))
     }
 
     /// Whether a partition has yet to inherit its segments. It uploads nothing until then.
@@ -114,7 +108,7 @@ impl Archive {
     async fn leave_timeline(&self, fork: Fork) -> Result<(), StoreError> {
         self.uploads.lock().clear();
         let image = self.context.metadata.image();
-        let Some(current) = image.timeline().filter(|_| image.level() >= TIMELINE_LEVEL) else {
+        let Some(current) = image.timeline() else {
             return Ok(());
         };
         if image.timelines().fork().is_none() && self.fork().is_some() {

@@ -23,7 +23,7 @@ use chronik_archive::settings::{Settings, TopicSettings};
 use chronik_archive::transactions::{Commits, Cut, Dependencies, MAX_LAG_MS};
 use chronik_archive::{PartitionKey, Store, StoreError};
 use chronik_log::{BatchHeader, Marker, Outcome};
-use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, TIMELINE_LEVEL, TRANSACTION_STATE};
+use chronik_metadata::{AbortedAfter, CONSUMER_OFFSETS, TRANSACTION_STATE};
 
 use super::Archive;
 use chronik_node::base::errors::listed;
@@ -86,12 +86,8 @@ impl Archive {
         let mut cut = plan.survey.refine(search, &rough, dependencies).await?;
         cut.doubtful.append(&mut plan.survey.unchecked(cut.since_ms()));
         let aborted = restored.iter().filter_map(|key| cut.aborted.get(key)).flat_map(BTreeMap::keys);
-        let mut aborted: BTreeSet<i64> = aborted.copied().collect();
-        if self.context.metadata.image().level() >= TIMELINE_LEVEL {
-            plan.aborted = cut.aborted;
-        } else {
-            cut.doubtful.append(&mut aborted);
-        }
+        let aborted: BTreeSet<i64> = aborted.copied().collect();
+        plan.aborted = cut.aborted;
         warnings.extend(plan.names(&aborted).map(|names| {
             format!(
                 "the last transactions of {names} are aborted together with their offsets, because the archive has only a \

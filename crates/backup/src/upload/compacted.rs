@@ -12,7 +12,7 @@ use crate::{Archive, ArchiveError};
 use chronik_archive::schedule::millis;
 use chronik_archive::{CompactedCopy, MAX_OBJECT_BYTES, Moment, Run, names};
 use chronik_cluster::now_ms;
-use chronik_metadata::{COMPACTED_COPY_LEVEL, compaction};
+use chronik_metadata::compaction;
 use chronik_node::base::tasks::Task;
 
 pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
@@ -49,8 +49,7 @@ impl Archive {
         let order = partition
             .cleaning()
             .filter(|order| start < progress.settled && order.below <= progress.settled)?;
-        let topic =
-            image.topic_by_id(&partition.topic()).filter(|_| image.level() >= COMPACTED_COPY_LEVEL)?;
+        let topic = image.topic_by_id(&partition.topic())?;
         let is_compacted =
             compaction(topic, &self.context.topic_defaults().at(&image, Some(self.context.id()))).is_some();
         // A copy must end where a segment ends. The cleaned offset may be in the middle of a batch.

@@ -30,7 +30,7 @@ use chronik_archive::{
     History, Layout, MAX_OBJECT_BYTES, ObjectBuilder, RemoteSegment, Run, Start, Store, StoreError, names,
 };
 use chronik_cluster::now_ms;
-use chronik_metadata::{COMPACTED_COPY_LEVEL, MetadataImage, TIMELINE_LEVEL, is_tiered};
+use chronik_metadata::{MetadataImage, is_tiered};
 use chronik_node::base::tasks::Task;
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -121,7 +121,7 @@ impl Archive {
             self.archive_tail(&store, cluster, led).await.and(found)
         };
         // Without claims, only the logs can show that the timeline has another history.
-        if image.level() < TIMELINE_LEVEL {
+        if image.timelines().last_claim() == 0 {
             drop(self.led(&store, cluster, &image).await);
         }
         let (records, settings, identity) =
@@ -228,11 +228,10 @@ impl Archive {
         partition: &LivePartition,
         term: u64,
     ) -> Result<Vec<RemoteSegment>, StoreError> {
-        let has_copies = self.context.metadata.image().level() >= COMPACTED_COPY_LEVEL;
         let offsets = Offsets {
             log_start: partition.bounds().0,
             local_start: partition.local_log_start_offset(),
-            cleaned: partition.cleaning().filter(|_| has_copies).map_or(0, |order| order.below),
+            cleaned: partition.cleaning().map_or(0, |order| order.below),
         };
         let segments = store.segments(cluster, partition.topic(), partition.index()).await?;
         self.check_archived_ends(store, cluster, partition, &segments).await?;

@@ -8,15 +8,10 @@ use uuid::Uuid;
 use crate::Node;
 use chronik_kafka::ShareSessions;
 use chronik_kafka::backend::{Identity, ShareGroupApi, SharePosition, ShareSettings};
-use chronik_metadata::SHARE_GROUPS_LEVEL;
 use chronik_node::coordinators::share_partitions::SharePartitions;
 use chronik_node::data::group_config;
 
 impl ShareGroupApi for Node {
-    fn has_share_groups(&self) -> bool {
-        self.context.metadata.image().level() >= SHARE_GROUPS_LEVEL
-    }
-
     fn share_settings(&self, group: &str) -> ShareSettings {
         group_config::share_settings(&self.context.config, &self.context.metadata.image(), group)
     }

@@ -15,7 +15,6 @@ use chronik_kafka::backend::{
 };
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Action, Demand};
-use chronik_metadata::SHARE_GROUPS_LEVEL;
 use chronik_node::base::context::Context;
 use chronik_node::coordinators::share_partitions::{ForwardedAcknowledgements, SharePartitions, error_code};
 use chronik_node::data::group_config::{auto_offset, share_policy};
@@ -162,10 +161,6 @@ fn raft_group(context: &Context, topic: &Uuid, index: i32) -> Result<GroupId, Sh
     let image = context.metadata.image();
     let topic = image.topic_by_id(topic).ok_or(ResponseError::UnknownTopicId)?;
     let assigned = topic.partitions.get(index as usize).ok_or(ResponseError::UnknownTopicOrPartition)?;
-    if image.level() < SHARE_GROUPS_LEVEL {
-        let message = "share groups need a newer feature level; finish upgrading the nodes";
-        return Err(Failure::new(ResponseError::UnsupportedVersion, message).into());
-    }
     if assigned.restoring.is_some() {
         let message =
             "share groups can read the partition once it is restored, or its standby cluster is promoted";

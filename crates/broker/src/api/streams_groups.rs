@@ -1,17 +1,12 @@
 //! The members of Streams groups, for Kafka clients.
 
 use chronik_kafka::backend::{Client, StreamsGroupApi};
-use chronik_metadata::STREAMS_GROUPS_LEVEL;
 use kafka_protocol::messages::create_topics_request::CreatableTopic;
 use kafka_protocol::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 
 use crate::Node;
 
 impl StreamsGroupApi for Node {
-    fn has_streams_groups(&self) -> bool {
-        self.context.metadata.image().level() >= STREAMS_GROUPS_LEVEL
-    }
-
     fn streams_heartbeat(
         &self,
         client: Client,

@@ -14,7 +14,7 @@ use chronik_cluster::calls::{Handlers, JsonCall, Method};
 use chronik_cluster::identity::DataDir;
 use chronik_cluster::time_bound::TimeBound;
 use chronik_config::settings;
-use chronik_metadata::{AGREED_TIME_LEVEL, BrokerId};
+use chronik_metadata::BrokerId;
 use chronik_raft::METADATA_GROUP;
 use chronik_status::ClocksBehindReport;
 use chronik_util::blocking;
@@ -29,7 +29,6 @@ use tokio::time::{Instant, sleep, timeout};
 use tracing::{error, info, warn};
 
 use chronik_node::base::context::Context;
-use chronik_node::base::report_call::reported_clock_ms;
 use chronik_node::base::tasks::{RETRY_INTERVAL, Task};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -241,16 +240,7 @@ impl Clocks {
 
     async fn read(&self, node: BrokerId) -> Option<(Reading, TimeBound)> {
         let (caller, earliest) = (&self.context.caller, monotonic_ms());
-        let ClockResponse { clock_ms, agreed_ms, bound } = match caller.call(node, ClockRequest).await {
-            Ok(response) => response,
-            // An older version has its clock only in its status report.
-            Err(_) if self.context.metadata.image().level() < AGREED_TIME_LEVEL => ClockResponse {
-                clock_ms: reported_clock_ms(caller, node).await?,
-                agreed_ms: None,
-                bound: TimeBound::default(),
-            },
-            Err(_) => return None,
-        };
+        let ClockResponse { clock_ms, agreed_ms, bound } = caller.call(node, ClockRequest).await.ok()?;
         let agreed = agreed_ms.map(|[earliest, latest]| Bounds { earliest, latest });
         let latest = monotonic_ms();
         Some((Reading::new(clock_ms, agreed, Bounds { earliest, latest }), bound.shifted(-latest)))

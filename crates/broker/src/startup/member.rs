@@ -157,7 +157,7 @@ impl Member {
         })
     }
 
-    /// Starts this node's replica of the metadata, and returns once the node is registered there.
+    /// Starts this node's replica of the metadata, and returns once the node is registered there and may serve.
     pub(super) async fn register(
         &self,
         config: &NodeConfig,
@@ -193,7 +193,7 @@ impl Member {
             biased;
             why = metadata.lost() => return Err(StartError::MetadataLost(why)),
             loss = positions::loss(&self.positions, groups.wal()) => return Err(loss),
-            registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions), &self.me.wait_reasons) => registered?,
+            registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions), &self.me, progress) => registered?,
             why = duplicate.clone() => {
                 // A directory at the address that it has registered itself may be the original.
                 if metadata.image().broker(config.node_id).is_none_or(|me| me.endpoints.raft != config.advertise.raft) {
@@ -208,6 +208,9 @@ impl Member {
             data_dir.store(&Identity { registered: true, ..identity.clone() })?;
             announced.formed();
         }
+        // Until now, the node could return to the version that wrote its data.
+        groups.wal().use_state_references();
+        groups.wal().use_short_headers();
         metadata.has_started();
         let brokers: Vec<_> = metadata.image().brokers().keys().copied().collect();
         liveness.wait_for_first_gossip(&brokers).await;

@@ -32,9 +32,7 @@ use chronik_cluster::identity::{DataDir, Identity, IdentityError};
 use chronik_cluster::metadata_state::MetadataState;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{ProposalError, now_ms};
-use chronik_metadata::{
-    BrokerId, Command, MetadataError, MetadataImage, Outcome, RENEWAL_LEVEL, Renewal, Replica, listed,
-};
+use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, Outcome, Renewal, Replica, listed};
 use chronik_raft::liveness::Liveness;
 use chronik_raft::restored::{self, LogEnd};
 use chronik_raft::transport::hello::{self, HelloError, InitialVoter, PeerStatus};
@@ -216,9 +214,14 @@ impl Copy<'_> {
     fn renewal(&self, image: &MetadataImage) -> Vec<Command> {
         let Identity { node_id: id, directory_id, .. } = self.identity;
         let replaces = self.identity.metadata_replica().incarnation;
-        let raise = (image.level() < RENEWAL_LEVEL).then_some(Command::RaiseLevel { level: RENEWAL_LEVEL });
         let renew = Command::RenewBroker { id, directory_id, replaces, renewal: Renewal::Partitions };
-        raise.into_iter().chain([renew]).filter(|_| self.has_lost_writes).collect()
+        // Old levels have no renewal.
+        image
+            .commands_for_serving_level()
+            .into_iter()
+            .chain([renew])
+            .filter(|_| self.has_lost_writes)
+            .collect()
     }
 
     /// Queries the state of all other nodes. The lost nodes must not respond. All others must, and none may have a newer

@@ -5,8 +5,8 @@
 //! lost writes, the metadata ([`member`]) → services → Kafka listeners → the whole admin API → [`readiness`].
 //! The caller supplies the disk, threads, time and random ids ([`host`]).
 //!
-//! Must never: serve clients before this node's own registration is committed, or say that it is healthy before its replicas
-//! are open.
+//! Must never: start a replica or a service before this node's own registration is committed and the cluster has the
+//! [serving level](chronik_metadata::MIN_SERVING_LEVEL), or say that it is healthy before its replicas are open.
 
 mod admin_key;
 mod background;
@@ -69,7 +69,7 @@ pub use error::StartError;
 pub use host::Host;
 use listen::{bind, bind_on};
 use member::{Duplicate, Member};
-use member::{founders, known_levels, start_metadata, timing};
+use member::{founders, start_metadata, timing};
 pub use metadata_recovery::{RecoveryError, recover_metadata};
 use port_tls::PortTls;
 use port_tls::open_node_tls;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chronik_cluster::joining::JoiningNode;
-use chronik_metadata::BrokerId;
+use chronik_metadata::{BrokerId, MIN_SERVING_LEVEL};
 use chronik_raft::transport::hello::{self, HelloError, InitialVoter};
 use chronik_status::views::starting::{Absence, NodeState};
 use futures::future::{join, join_all};
@@ -29,7 +29,9 @@ pub(super) async fn peer_states(
     let mut states = BTreeMap::new();
     for peer in discovered.iter().chain(&known).flatten() {
         if peer.cluster.as_ref().is_some_and(|cluster| cluster.id == cluster_id) {
-            let state = if peer.is_marked {
+            let state = if peer.levels.newest < MIN_SERVING_LEVEL {
+                NodeState::TooOld
+            } else if peer.is_marked {
                 NodeState::Marked
             } else {
                 NodeState::Running { metadata: peer.metadata, has_lost_writes: peer.awaits_renewal }

@@ -104,10 +104,10 @@ impl Progress {
         let (node, announced, wal) = {
             let state = self.state.lock();
             let has_leader = state.metadata.as_ref().is_some_and(|metadata| metadata.leader().is_some());
-            state
-                .member
-                .clone()
-                .filter(|_| matches!(state.stage, Stage::Renewing | Stage::Registering) && !has_leader)?
+            state.member.clone().filter(|_| {
+                matches!(state.stage, Stage::Renewing | Stage::Registering | Stage::RaisingLevel)
+                    && !has_leader
+            })?
         };
         // Without a quorum, only the configuration has the address of a node that has moved, so it comes first.
         let mut addresses: Vec<_> =

@@ -14,8 +14,10 @@ use tracing::warn;
 use uuid::Uuid;
 
 use super::admin_key::keep_admin_key;
+use super::progress::Progress;
 use super::{Host, StartError, known_levels};
 use chronik_cluster::address_book::peer_address;
+use chronik_cluster::direct_upgrade::reach_serving_level;
 use chronik_cluster::discovery::Discovery;
 use chronik_cluster::identity::Identity;
 use chronik_cluster::join_secret::JoinSecret;
@@ -23,11 +25,12 @@ use chronik_cluster::joining::JoiningNode;
 use chronik_cluster::wait_reasons::WaitReasons;
 use chronik_cluster::{MetadataLog, ProposalError};
 use chronik_metadata::{
-    ACCESS_LEVEL, AdminKey, Command, Endpoints, MetadataError, MetadataImage, Outcome, Standing,
+    AdminKey, Command, Endpoints, MIN_SERVING_LEVEL, MetadataError, MetadataImage, Outcome, Standing,
 };
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
 use chronik_raft::transport::{Dialer, Peers, Positions};
+use chronik_status::views::starting::Stage;
 use chronik_wal::disk::Disk;
 
 fn endpoints(config: &NodeConfig) -> Endpoints {
@@ -72,38 +75,53 @@ pub(super) fn joining_node(
 /// How long one attempt waits for the cluster before a warning is logged.
 const REGISTRATION_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Registers this node with the cluster. Waits for a metadata leader as long as it takes. If the cluster knows the node
-/// under another incarnation, reports that to `positions` and never returns.
+/// Registers this node with the cluster. Waits for a metadata leader and the serving level as long as it takes. If the
+/// cluster knows the node under another incarnation, reports that to `positions` and never returns.
 pub(super) async fn register(
     config: &NodeConfig,
     disk: &dyn Disk,
     identity: &Identity,
     metadata: &MetadataLog,
     (peers, positions): (&Peers, &Positions),
-    wait_reasons: &WaitReasons,
+    node: &JoiningNode,
+    progress: &Progress,
 ) -> Result<(), StartError> {
     let (cluster_id, level) = (identity.cluster_id.clone(), identity.founding_level);
     propose_until_done(metadata, peers, Command::SetClusterId { cluster_id, level }).await?;
     let own = identity.metadata_replica().incarnation;
-    if let Outcome::BrokerRegistered { incarnation } =
-        register_endpoints(config, identity, metadata, peers, wait_reasons).await?
-        && incarnation != own
-    {
-        positions
-            .report_loss(format!("the cluster knows it as incarnation {incarnation}, and its disk as {own}"));
-        return std::future::pending().await;
-    }
     // An image from before a renewal would start the replicas that this node has given up.
-    let applied = |image: &MetadataImage| {
+    let is_applied = |image: &MetadataImage| {
         image.broker(identity.node_id).is_some_and(|b| {
             let is_renewed = b.incarnation >= identity.incarnation && b.metadata_replica().incarnation >= own;
-            b.directory_id == identity.directory_id && is_renewed && b.endpoints == endpoints(config)
+            let is_current =
+                (&b.endpoints, &b.version, b.levels) == (&node.endpoints, &node.version, node.levels);
+            b.directory_id == identity.directory_id && is_renewed && is_current
         })
     };
-    while !metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, applied).await {
-        warn!("waiting for this node's registration to appear in the metadata");
+    // A leader that raises the level for absent nodes may overwrite a registration that arrives at that moment.
+    loop {
+        if let Outcome::BrokerRegistered { incarnation } =
+            register_endpoints(config, identity, metadata, peers, &node.wait_reasons).await?
+            && incarnation != own
+        {
+            positions.report_loss(format!(
+                "the cluster knows it as incarnation {incarnation}, and its disk as {own}"
+            ));
+            return std::future::pending().await;
+        }
+        if !metadata.wait_for(Instant::now() + REGISTRATION_PATIENCE, is_applied).await {
+            warn!("waiting for this node's registration to appear in the metadata");
+            continue;
+        }
+        super::policy::report_at_start(config, metadata).await;
+        if metadata.image().level() < MIN_SERVING_LEVEL {
+            progress.begin(Stage::RaisingLevel);
+            reach_serving_level(node, metadata).await;
+        }
+        if is_applied(&metadata.image()) {
+            break;
+        }
     }
-    super::policy::report_at_start(config, metadata).await;
     if config.admin_api_key.as_ref().is_none_or(chronik_admin::is_issued) {
         let drawn = AdminKey::new(Uuid::new_v4().simple().to_string());
         if let Outcome::AdminKey { key } =
@@ -150,9 +168,9 @@ async fn register_endpoints(
                     let [kafka, wal, raft, admin] = [1, 2, 3, 4].map(nowhere);
                     propose_until_done(metadata, peers, registration(Endpoints { kafka, wal, raft, admin }))
                         .await?;
-                    if metadata.image().level() >= ACCESS_LEVEL {
-                        let release =
-                            Command::SetListeners { id: config.node_id, listeners: BTreeMap::new() };
+                    let release = Command::SetListeners { id: config.node_id, listeners: BTreeMap::new() };
+                    // The level has not been raised yet, and the earliest ones have no listeners.
+                    if metadata.image().check_level(&release).is_ok() {
                         propose_until_done(metadata, peers, release).await?;
                     }
                     is_released = true;
@@ -191,8 +209,7 @@ async fn propose_until_done(
     }
 }
 
-/// Keeps this node's further listeners in the metadata equal to its configuration. That needs a feature level that older builds
-/// lack: while such nodes are in the cluster, clients of these listeners find no broker.
+/// Keeps this node's further listeners in the metadata equal to its configuration.
 ///
 /// A listener whose address another node still has is withdrawn until that address is free. Its previous address is
 /// thereby released, so that nodes which have swapped addresses do not wait for each other.
@@ -208,7 +225,7 @@ pub(super) async fn announce_listeners(context: Arc<Context>, task: Task) {
         let mut free = listeners.clone();
         free.retain(|_, address| image.check_free(config.node_id, [&*address]).is_ok());
         let is_known = image.broker(config.node_id).is_none_or(|me| me.listeners == free);
-        if !is_known && image.level() >= ACCESS_LEVEL {
+        if !is_known {
             let command = Command::SetListeners { id: config.node_id, listeners: free };
             if !task.record(metadata.propose(command, REGISTRATION_PATIENCE).await.map(drop)) {
                 backoff.pause().await;

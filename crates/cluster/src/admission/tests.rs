@@ -599,7 +599,7 @@ async fn a_node_cannot_move_another_one_with_its_own_certificate() {
 #[tokio::test]
 async fn a_renewal_from_another_address_than_the_registered_one_is_deferred() {
     let fixture = Fixture::new();
-    fixture.registry.apply(Command::RaiseLevel { level: chronik_metadata::RENEWAL_LEVEL });
+    fixture.registry.apply(Command::RaiseLevel { level: chronik_metadata::MIN_SERVING_LEVEL });
     let (directory_id, renewal) = (founder(2).directory_id, chronik_metadata::Renewal::All);
     let request =
         serde_json::to_vec(&Command::RenewBroker { id: 2, directory_id, replaces: 1, renewal }).unwrap();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_metadata::{Broker, BrokerId, MetadataImage, OperationKind, REPAIR_LEVEL};
+use chronik_metadata::{Broker, BrokerId, MetadataImage, OperationKind};
 use chronik_planner::Goal;
 use chronik_raft::GroupId;
 use chronik_wal::VolumeState;
@@ -142,7 +142,7 @@ impl Controller {
     async fn measure_disks(&mut self) {
         let (image, config) = (self.metadata.image(), self.config.get());
         let (policy, state) = (Policy::of(&config), &mut self.auto_repair);
-        if !policy.is_enabled || image.level() < REPAIR_LEVEL || image.brokers().len() < 2 {
+        if !policy.is_enabled || image.brokers().len() < 2 {
             (state.disks, state.measured) = Default::default();
             return;
         }

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_config::settings;
-use chronik_metadata::{BrokerId, DEMOTION_LEVEL};
+use chronik_metadata::BrokerId;
 use chronik_raft::liveness::{Liveness, Performance};
 use chronik_util::Latency;
 use chronik_util::units::duration;
@@ -96,7 +96,7 @@ impl Demotion {
             own: conditions.remove(&self.liveness.me()).unwrap_or_default(),
             peers: conditions.values().cloned().collect(),
             round_trip: None,
-            is_enabled: config.get(&settings::AUTO_REPAIR) && self.is_supported(),
+            is_enabled: config.get(&settings::AUTO_REPAIR),
             base_period: config.upkeep.leader_rebalance_after,
         };
         sample.own.performance = measured;
@@ -104,11 +104,6 @@ impl Demotion {
             sample.round_trip = self.shortest_round_trip(conditions.into_keys()).await;
         }
         sample
-    }
-
-    /// An older node would hand the leaderships straight back.
-    fn is_supported(&self) -> bool {
-        self.metadata.image().level() >= DEMOTION_LEVEL
     }
 
     /// At most [`INTERVAL`]; `None` if every call fails.
@@ -128,10 +123,7 @@ impl Demotion {
         };
         let stage = match state {
             State::Normal => return None,
-            State::Tolerated if self.is_supported() => {
-                waiting("auto_repair is off", "config set auto_repair=true")
-            }
-            State::Tolerated => waiting("the upgrade is not finished", &format!("node drain {node}")),
+            State::Tolerated => waiting("auto_repair is off", "config set auto_repair=true"),
             State::Suspected(remaining) | State::Recovering(remaining) => {
                 Stage::Scheduled(Instant::now() + remaining)
             }

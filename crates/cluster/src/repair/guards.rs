@@ -2,7 +2,7 @@
 //!
 //! Must never: hold a repair back for ever, unless an operator can end the wait with a command.
 
-use chronik_metadata::{Broker, BrokerId, Partition, REPAIR_LEVEL};
+use chronik_metadata::{Broker, BrokerId, Partition};
 
 use super::facts::Facts;
 use super::tasks::{Kind, Task};
@@ -69,9 +69,7 @@ impl<'a> Guards<'a> {
                 Some(if is_running { Guard::Returned } else { Guard::CutOff })
             }
             () if image.broker(node).is_some_and(|broker| broker.drained) => Some(Guard::Drained),
-            () if image.level() < REPAIR_LEVEL || (self.has_mixed_versions && !has_timed_out) => {
-                Some(Guard::Upgrade)
-            }
+            () if self.has_mixed_versions && !has_timed_out => Some(Guard::Upgrade),
             () => self
                 .rack_outage(node)
                 .or_else(|| self.outage(kind).filter(|_| !has_timed_out))

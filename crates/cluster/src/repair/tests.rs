@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_metadata::{
-    Assignment, Endpoints, LEVELS, MetadataImage, MoveRequest, PLACEMENT_LEVEL, READ_REPLICA_RACKS, Standing,
-    brokers_of,
+    Assignment, Endpoints, LEVELS, MetadataImage, MoveRequest, READ_REPLICA_RACKS, Standing, brokers_of,
 };
 use chronik_raft::liveness::Leadership;
 use chronik_util::HostPort;
@@ -60,7 +59,8 @@ impl World {
             notices: Vec::new(),
             records: Vec::new(),
         };
-        world.apply(Command::RaiseLevel { level: PLACEMENT_LEVEL - 1 });
+        // Below level 17, an assignment pins no partition.
+        world.apply(Command::RaiseLevel { level: 16 });
         (1..).zip(racks.chars()).for_each(|(id, rack)| world.register(id, rack, "3"));
         world.apply(Command::CreateTopic {
             name: "orders".into(),

@@ -63,10 +63,6 @@ impl<S: OffsetStore> Coordinator<S> {
         request: ConsumerGroupHeartbeatRequest,
         may_describe: MayDescribe,
     ) -> Result<(StrBytes, HeartbeatReply), Rejection> {
-        if !self.store.has_consumer_protocol() {
-            let message = "The consumer protocol becomes available when all nodes are upgraded; until then set group.protocol=classic.";
-            return Err(Rejection::new(ResponseError::UnsupportedVersion, message));
-        }
         let mut heartbeat = validated(client, &request)?;
         let (partition, group) = (self.partition_of(&request.group_id)?, detached(&request.group_id));
         let member_id = heartbeat.member_id.clone();

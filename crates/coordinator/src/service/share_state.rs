@@ -106,9 +106,8 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     pub(super) fn runner(&self, group: &str) -> Result<Runner<S>, ResponseError> {
-        let leaders = self.share_partitions.clone().filter(|leaders| leaders.is_enabled());
-        let (leaders, group) =
-            (leaders.ok_or(ResponseError::UnsupportedVersion)?, StrBytes::from_string(group.to_owned()));
+        let leaders = self.share_partitions.clone().ok_or(ResponseError::UnsupportedVersion)?;
+        let group = StrBytes::from_string(group.to_owned());
         let partition = self.partition_of(&group)?;
         let Handle { term, operations } = self.shard(partition)?;
         Ok(Runner {

@@ -41,7 +41,7 @@ use super::group::{
 };
 use super::memory_budget::{GroupMemory, Share};
 use super::offsets::Offsets;
-use super::records::{Key, OffsetFormat};
+use super::records::Key;
 use super::share::ShareGroup;
 use super::streams::StreamsGroup;
 use crate::{Catalog, CoordinatorConfig, StateRecord};
@@ -120,7 +120,6 @@ pub struct Shard {
     /// The changes of consumer groups in the append in flight.
     writes: BTreeMap<StrBytes, GroupWrite>,
     rewriting: Rewriting,
-    offset_format: OffsetFormat,
 }
 
 impl Shard {
@@ -140,7 +139,6 @@ impl Shard {
             pending: PendingOffsets::default(),
             queue: AppendQueue::default(),
             rewriting: Rewriting::never(),
-            offset_format: OffsetFormat::Version4,
         }
     }
 

@@ -12,7 +12,7 @@ use crate::StateRecord;
 use crate::consumer::{CONSUMER, Committer, Fetcher};
 use crate::group::{Group, State};
 use crate::offsets::{Offsets, TopicPartition, Topics};
-use crate::records::{CommittedOffset, Key, OffsetFormat, RecordError, subscribed_topics};
+use crate::records::{CommittedOffset, Key, RecordError, subscribed_topics};
 
 /// An `OffsetCommit`, without the partitions that were rejected already.
 pub struct Commit {
@@ -189,7 +189,7 @@ impl Shard {
             let _ = responder.send(Ok(()));
             return;
         }
-        match records_of(group, &changes, self.offset_format) {
+        match records_of(group, &changes) {
             Ok(records) => {
                 self.queue
                     .push(records, OnStored::Offsets { group: group.clone(), changes, reply: responder });
@@ -394,11 +394,10 @@ impl Shard {
 pub(super) fn records_of(
     group: &StrBytes,
     changes: &[OffsetChange],
-    format: OffsetFormat,
 ) -> Result<Vec<StateRecord>, ResponseError> {
     let record = |((topic, partition), offset): &OffsetChange| {
         let key = Key::Offset { group: group.clone(), topic: topic.clone(), partition: *partition };
-        Ok((key.encode()?, offset.as_ref().map(|offset| offset.encode(format)).transpose()?))
+        Ok((key.encode()?, offset.as_ref().map(|offset| offset.encode()).transpose()?))
     };
     changes.iter().map(record).collect::<Result<_, RecordError>>().map_err(|error| {
         tracing::warn!(%group, %error, "offsets cannot be stored");

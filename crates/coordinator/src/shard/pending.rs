@@ -97,7 +97,7 @@ impl Shard {
         reply: Responder<()>,
     ) {
         let changes = self.prepare_commit(group, commit, true).map(|(changes, _)| changes);
-        match changes.and_then(|changes| Ok((records_of(group, &changes, self.offset_format)?, changes))) {
+        match changes.and_then(|changes| Ok((records_of(group, &changes)?, changes))) {
             Ok((records, changes)) if !changes.is_empty() => {
                 let then =
                     OnStored::Pending { group: group.clone(), producer_id: producer.id, changes, reply };

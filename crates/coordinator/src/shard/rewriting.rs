@@ -26,7 +26,7 @@ use super::queue::BATCH_BYTES;
 use super::{Entry, Shard};
 use crate::StateRecord;
 use crate::offsets::TopicPartition;
-use crate::records::{Key, OffsetFormat, RecordError};
+use crate::records::{Key, RecordError};
 
 /// How long the log is, and what is being rewritten.
 #[derive(Debug)]
@@ -160,7 +160,7 @@ impl Shard {
                     bytes += key.len() + value.len();
                     records.push((key, Some(value.clone())));
                 }
-                for (place, record) in live(&id, entry, after.as_ref(), self.offset_format) {
+                for (place, record) in live(&id, entry, after.as_ref()) {
                     let (key, value) = record?;
                     bytes += key.len() + value.len();
                     records.push((key, Some(value)));
@@ -194,7 +194,6 @@ fn live<'a>(
     id: &'a StrBytes,
     entry: &'a Entry,
     after: Option<&'a TopicPartition>,
-    format: OffsetFormat,
 ) -> impl Iterator<Item = Live> + 'a {
     let generation = entry.stored.as_ref().filter(|_| after.is_none()).map(|stored| {
         let key = Key::Group { group: id.clone() }.encode();
@@ -206,7 +205,7 @@ fn live<'a>(
     let offsets = entry.offsets.iter().filter(move |(topic, partition, _)| !is_written(topic, *partition));
     let offsets = offsets.map(move |(topic, partition, offset)| {
         let key = Key::Offset { group: id.clone(), topic: topic.clone(), partition };
-        let record = key.encode().and_then(|key| Ok((key, offset.encode(format)?)));
+        let record = key.encode().and_then(|key| Ok((key, offset.encode()?)));
         ((topic.clone(), partition), record)
     });
     generation.into_iter().chain(offsets)

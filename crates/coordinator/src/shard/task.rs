@@ -65,7 +65,6 @@ pub async fn run<S: OffsetStore>(
     let mut append: Option<Append> = None;
     let mut late_at = Instant::now();
     loop {
-        shard.offset_format = store.offset_format();
         if append.is_none() {
             append = start_append(store.clone(), partition, term, &mut shard);
             late_at = Instant::now() + config.append_timeout;

@@ -41,8 +41,6 @@ pub struct Inventory {
     pub objects: BTreeMap<UsageKind, BTreeSet<String>>,
     /// The data directories of the nodes.
     pub directories: BTreeSet<Uuid>,
-    /// Whether the feature level admits nodes that record nothing.
-    pub admits_old_nodes: bool,
     /// Whether the metadata is at least as new as the ledger. After a restart it may be older.
     pub is_current: bool,
 }
@@ -55,7 +53,7 @@ pub struct UsageLedger {
     directories: BTreeMap<Uuid, Option<i64>>,
     /// Uses before this time may be missing.
     gap_end_ms: i64,
-    /// Whether the feature level admitted nodes that record nothing, when it was last checked.
+    /// Whether an earlier version saved the ledger while its cluster admitted nodes that record nothing.
     is_in_gap: bool,
     /// Whether the node was running when it saved the ledger.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -160,7 +158,7 @@ impl UsageLedger {
 
     /// Adds new objects and nodes, and forgets those that are gone. A node takes its latest uses with it.
     pub fn reconcile(&mut self, inventory: Inventory, now_ms: i64) {
-        let Inventory { objects, directories, admits_old_nodes, is_current } = inventory;
+        let Inventory { objects, directories, is_current } = inventory;
         for (kind, ids) in objects {
             let own = self.objects.entry(kind).or_default();
             let before = own.len();
@@ -171,18 +169,17 @@ impl UsageLedger {
             }
             self.revision += u64::from(retained != before || retained != own.len());
         }
-        let has_gap = (self.is_in_gap && !admits_old_nodes)
-            || self.directories.keys().any(|directory| !directories.contains(directory));
-        self.is_complete = !admits_old_nodes && (is_current || !has_gap);
+        let has_gap =
+            self.is_in_gap || self.directories.keys().any(|directory| !directories.contains(directory));
+        self.is_complete = is_current || !has_gap;
         if !is_current {
             return;
         }
         if has_gap {
             self.note_gap(now_ms);
         }
-        self.revision +=
-            u64::from(self.is_in_gap != admits_old_nodes || self.directories.len() != directories.len());
-        self.is_in_gap = admits_old_nodes;
+        self.revision += u64::from(self.is_in_gap || self.directories.len() != directories.len());
+        self.is_in_gap = false;
         self.directories =
             directories.into_iter().map(|id| (id, self.directories.get(&id).copied().flatten())).collect();
     }

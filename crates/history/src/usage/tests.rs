@@ -6,7 +6,6 @@ fn inventory(nodes: &[u128]) -> Inventory {
     Inventory {
         objects: [(UsageKind::Topic, [TOPIC.to_string()].into())].into(),
         directories: nodes.iter().copied().map(Uuid::from_u128).collect(),
-        admits_old_nodes: false,
         is_current: true,
     }
 }
@@ -38,8 +37,7 @@ fn a_new_node_keeps_the_records_complete_and_a_lost_ledger_or_node_does_not() {
 #[test]
 fn the_records_are_complete_only_from_the_end_of_an_upgrade() {
     let mut ledger = ledger(1, 10);
-    ledger.reconcile(Inventory { admits_old_nodes: true, ..inventory(&[1, 2]) }, 10);
-    assert_eq!(topic(&ledger).recorded_since_ms, None);
+    ledger.is_in_gap = true;
     ledger = serde_json::from_slice(&serde_json::to_vec(&ledger).unwrap()).unwrap();
     ledger.reconcile(inventory(&[1, 2]), 20);
     assert_eq!(topic(&ledger).recorded_since_ms, Some(20));

@@ -28,32 +28,23 @@ use super::super::{
 };
 
 /// The features and their levels. 25 is what Kafka 4.0 calls 4.0-IV3.
-const FEATURES: [(&str, i16); 5] = [
+pub(super) const FEATURES: [(&str, i16); 5] = [
     ("group.version", 1),
     ("metadata.version", 25),
-    (SHARE_VERSION, 2),
-    (STREAMS_VERSION, 1),
+    ("share.version", 2),
+    ("streams.version", 1),
     ("transaction.version", 2),
 ];
-const SHARE_VERSION: &str = "share.version";
-const STREAMS_VERSION: &str = "streams.version";
-
-/// The features that clients can use now.
-pub(super) fn finalized_features(node: &impl Backend) -> impl Iterator<Item = (&'static str, i16)> {
-    FEATURES.into_iter().filter(|(name, _)| match *name {
-        SHARE_VERSION => node.has_share_groups(),
-        STREAMS_VERSION => node.has_streams_groups(),
-        _ => true,
-    })
-}
+/// It must grow whenever [`FEATURES`] changes.
+const FEATURES_EPOCH: i64 = 2;
 
 pub(super) fn handle(node: &impl Backend, request: &Request) -> Result<Response, Malformed> {
     let error = match software_error(request.envelope.version, &request.decode()?) {
         None => destination_error(node, request)?,
         error => error,
     };
-    let response = error
-        .map_or_else(|| success(node), |error| ApiVersionsResponse::default().with_error_code(error.code()));
+    let response =
+        error.map_or_else(success, |error| ApiVersionsResponse::default().with_error_code(error.code()));
     Ok(Response::encode(request.envelope, &response))
 }
 
@@ -91,7 +82,7 @@ fn software_error(version: i16, request: &ApiVersionsRequest) -> Option<Response
     (version >= 3 && !is_named).then_some(ResponseError::InvalidRequest)
 }
 
-fn success(node: &impl Backend) -> ApiVersionsResponse {
+fn success() -> ApiVersionsResponse {
     let supported = |(name, level)| {
         SupportedFeatureKey::default()
             .with_name(StrBytes::from_static_str(name))
@@ -107,10 +98,8 @@ fn success(node: &impl Backend) -> ApiVersionsResponse {
     ApiVersionsResponse::default()
         .with_api_keys(served())
         .with_supported_features(FEATURES.map(supported).into())
-        .with_finalized_features_epoch(
-            i64::from(node.has_share_groups()) + i64::from(node.has_streams_groups()),
-        )
-        .with_finalized_features(finalized_features(node).map(finalized).collect())
+        .with_finalized_features_epoch(FEATURES_EPOCH)
+        .with_finalized_features(FEATURES.map(finalized).into())
 }
 
 /// Responds to a request in a version that is too new. The response has version 0, which every client can

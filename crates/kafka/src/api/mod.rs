@@ -261,7 +261,7 @@ fn begin_cluster_request<B: Backend>(
         ApiKey::AddRaftVoter => now(raft_voters::add(session, envelope, &request.decode()?)),
         ApiKey::RemoveRaftVoter => now(raft_voters::remove(session, envelope, &request.decode()?)),
         ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
-        ApiKey::UpdateFeatures => now(update_features::handle(&*session.node, envelope, request.decode()?)),
+        ApiKey::UpdateFeatures => now(update_features::handle(envelope, request.decode()?)),
         ApiKey::UnregisterBroker => now(unregister_broker::handle(session, envelope, &request.decode()?)),
         ApiKey::GetTelemetrySubscriptions => {
             now(telemetry::subscriptions(session, envelope, &request.decode()?))

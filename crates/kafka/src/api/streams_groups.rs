@@ -11,9 +11,8 @@ use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
     messages::{
-        StreamsGroupDescribeRequest, StreamsGroupDescribeResponse, StreamsGroupHeartbeatRequest,
-        StreamsGroupHeartbeatResponse, create_topics_request::CreatableTopic,
-        streams_group_describe_response::DescribedGroup,
+        StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
+        create_topics_request::CreatableTopic, streams_group_describe_response::DescribedGroup,
     },
 };
 
@@ -43,12 +42,6 @@ const MISSING_INTERNAL_TOPICS: i8 = 3;
 const MISSING_SOURCE_TOPICS: i8 = 1;
 /// A stale topology, missing source topics, and incorrectly partitioned topics.
 const BLOCKING_STATUSES: [i8; 3] = [0, MISSING_SOURCE_TOPICS, 2];
-
-fn unsupported() -> Failure {
-    let message =
-        "Streams groups become available when all nodes are upgraded; until then set group.protocol=classic.";
-    Failure::new(ResponseError::UnsupportedVersion, message)
-}
 
 pub(super) fn heartbeat<B: Backend>(
     session: &Arc<Session<B>>,
@@ -104,9 +97,6 @@ fn check(
     rights: &Rights,
     request: &StreamsGroupHeartbeatRequest,
 ) -> Result<(), Failure> {
-    if !node.has_streams_groups() {
-        return Err(unsupported());
-    }
     if !rights.may_group(Operation::Read, &request.group_id) {
         return Err(ResponseError::GroupAuthorizationFailed.into());
     }
@@ -195,10 +185,6 @@ pub(super) fn describe<B: Backend>(
         DescribedGroup::default().with_group_id(group).with_error_code(code).with_error_message(message)
     };
     let groups = each_once(request.group_ids, Clone::clone);
-    if !session.node.has_streams_groups() {
-        let groups = groups.into_iter().map(|group| rejected(group, unsupported())).collect();
-        return now(Response::encode(envelope, &StreamsGroupDescribeResponse::default().with_groups(groups)));
-    }
     let wants_operations = request.include_authorized_operations;
     let (groups, denied) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());

@@ -8,19 +8,15 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
-    },
-    api_versions::finalized_features,
+    super::{backend::Failure, request::Envelope, response::Response},
+    api_versions::FEATURES,
     failed,
 };
 
-pub(super) fn handle(node: &impl Backend, envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
+pub(super) fn handle(envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
     // A feature that is not finalized has level 0.
     let level =
-        |name: &str| finalized_features(node).find(|(known, _)| *known == name).map_or(0, |(_, level)| level);
+        |name: &str| FEATURES.into_iter().find(|(known, _)| *known == name).map_or(0, |(_, level)| level);
     let updates = request.feature_updates;
     let response = UpdateFeaturesResponse::default().with_error_message(None);
     // As in Kafka 4, one invalid update fails the whole request.

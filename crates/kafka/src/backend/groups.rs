@@ -31,9 +31,6 @@ pub trait GroupApi<R: Request> {
 
 /// The members of Streams groups.
 pub trait StreamsGroupApi {
-    /// Whether every node of the cluster supports Streams groups. Called for every request, so it must be cheap.
-    fn has_streams_groups(&self) -> bool;
-
     /// Passes a heartbeat to the group coordinator. Resolves with the response, and the internal topics that the group lacks.
     fn streams_heartbeat(
         &self,

@@ -56,10 +56,6 @@ pub struct ShareSettings {
     pub max_retry_backoff: Duration,
     /// `share.transfer.timeout.ms`, which Kafka lacks.
     pub transfer_timeout: Duration,
-    /// Whether the feature level allows a long list of discarded records.
-    pub allows_long_list: bool,
-    /// Whether it allows an id for that list.
-    pub allows_list_id: bool,
 }
 
 impl Default for ShareSettings {
@@ -76,8 +72,6 @@ impl Default for ShareSettings {
             retry_backoff: Duration::ZERO,
             max_retry_backoff: Duration::from_mins(15),
             transfer_timeout: Duration::from_secs(5),
-            allows_long_list: false,
-            allows_list_id: false,
         }
     }
 }

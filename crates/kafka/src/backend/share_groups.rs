@@ -24,9 +24,6 @@ pub struct SharePosition {
 
 /// What the handlers need of share groups beside their records. Partitions are topic ids with indexes, and exist.
 pub trait ShareGroupApi {
-    /// Whether every node of the cluster supports share groups. Called for every request, so it must be cheap.
-    fn has_share_groups(&self) -> bool;
-
     /// The settings of a group. Called for every request too.
     fn share_settings(&self, group: &str) -> ShareSettings;
 

@@ -201,26 +201,6 @@ async fn all_offsets_are_those_of_visible_topics_with_the_errors_of_their_leader
 }
 
 #[tokio::test]
-async fn share_groups_wait_for_the_feature_level() {
-    let running = Running::new().await;
-    running.node.shares.lock().is_disabled = true;
-    let mut c = running.connect().await;
-    let versions = c.call(4, &api_versions(4)).await;
-    assert!(versions.finalized_features.iter().all(|feature| &*feature.name != "share.version"));
-    for codes in [
-        errors(&c.call(1, &share_group_heartbeat(1)).await),
-        errors(&c.call(1, &share_group_describe(1)).await),
-        errors(&c.call(1, &share_fetch(1)).await),
-        errors(&c.call(1, &share_acknowledge(1)).await),
-        errors(&c.call(0, &describe_share_group_offsets(0)).await),
-        errors(&c.call(0, &alter_share_group_offsets(0)).await),
-        errors(&c.call(0, &delete_share_group_offsets(0)).await),
-    ] {
-        assert_eq!(codes, [ResponseError::UnsupportedVersion.code()]);
-    }
-}
-
-#[tokio::test]
 async fn slow_partitions_do_not_add_up_to_a_request_timeout() {
     let _still = stop_time();
     let running = Running::new().await;

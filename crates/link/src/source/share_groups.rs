@@ -32,19 +32,18 @@ fn left_out() -> SourceError {
 
 impl Source {
     /// Returns a share group's start offsets in these topics. Where it has not begun, the offset is -1. Adds the
-    /// backlogs to the group and, `with_states`, the states.
+    /// backlogs to the group, and the states.
     pub fn start_offsets<'a>(
         &'a self,
         group: &'a mut SourceGroup,
         topics: &'a BTreeSet<String>,
-        with_states: bool,
     ) -> SourceFuture<'a, Vec<Offset>> {
         Box::pin(async move {
             let all = DescribeShareGroupOffsetsRequestGroup::default()
                 .with_group_id(GroupId(text(&group.name)))
                 .with_topics(None);
             let mut request = DescribeShareGroupOffsetsRequest::default().with_groups(vec![all]);
-            request.unknown_tagged_fields.extend(with_states.then_some((SHARE_STATE_TAG, Bytes::new())));
+            request.unknown_tagged_fields.insert(SHARE_STATE_TAG, Bytes::new());
             let request = |version| (version, request.clone());
             let response =
                 self.call_throttled(group.coordinator, request, |response| response.throttle_time_ms).await?;
@@ -59,7 +58,6 @@ impl Source {
                         group.backlogs.insert((name.clone(), partition.partition_index), partition.lag);
                     }
                     if let Some(state) = partition.unknown_tagged_fields.get(&SHARE_STATE_TAG)
-                        && with_states
                         && state_bytes + state.len() <= MAX_STATE_BYTES
                         && is_usable(state, partition.start_offset)
                     {

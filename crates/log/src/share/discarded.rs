@@ -12,7 +12,7 @@ use strum::VariantArray;
 use super::range_map::{RangeMap, length};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 
-/// The most ranges in a list that every version can read.
+/// The most ranges in a list until it is marked as long.
 pub(super) const SHORT_LIST: usize = 1_000;
 /// The most ranges in a list that has outgrown that.
 pub(super) const LONG_LIST: usize = 10_000;
@@ -95,12 +95,6 @@ impl DiscardList {
 
     pub(super) fn capacity(&self) -> usize {
         if self.is_long { LONG_LIST } else { SHORT_LIST }
-    }
-
-    /// Makes this a short list.
-    pub(super) fn shorten(&mut self) {
-        self.is_long = false;
-        self.drop_oldest();
     }
 
     pub(super) fn push(&mut self, mut new: Discarded) {

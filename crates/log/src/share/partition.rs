@@ -43,10 +43,6 @@ pub struct SharePolicy {
     pub retry_backoff: RetryBackoff,
     /// How long a leadership transfer waits for the members that hold records.
     pub transfer_timeout: Duration,
-    /// Whether every node can read a long list of discarded records.
-    pub allows_long_list: bool,
-    /// Whether every node can read the id of that list.
-    pub allows_list_id: bool,
 }
 
 impl SharePolicy {
@@ -406,7 +402,7 @@ impl SharePartition {
     }
 
     fn identify_list(&mut self, now: Now) {
-        if self.policy.allows_list_id && self.state.discarded.id.is_none() {
+        if self.state.discarded.id.is_none() {
             self.set_flags(|state| state.discarded.id = Some(now.wall_ms));
         }
     }
@@ -416,7 +412,7 @@ impl SharePartition {
         self.discards_until_join = self.discards_until_join.saturating_sub(1);
         let list = &self.state.discarded;
         let (capacity, is_full) = (list.capacity(), list.ranges.len() >= list.capacity());
-        if is_full && !list.is_long && self.policy.allows_long_list {
+        if is_full && !list.is_long {
             self.set_flags(|state| state.discarded.is_long = true);
         } else if is_full && self.discards_until_join == 0 {
             // Several members finish their records out of order. Joining stores the whole state, so it must be rare.

@@ -218,16 +218,6 @@ impl ShareState {
         }
     }
 
-    /// Removes the [id of the list](Self::list_id), which nodes below feature level 19 cannot read.
-    pub fn remove_list_id(&mut self) {
-        self.discarded.id = None;
-    }
-
-    /// Keeps only as many ranges of discarded records as nodes below feature level 18 can read.
-    pub fn shorten_list(&mut self) {
-        self.discarded.shorten();
-    }
-
     /// Sets the start offset, or clears it if that is negative. Earlier records still get their dead letters.
     pub(super) fn reset(&mut self, start_offset: i64) {
         self.window_start = start_offset.clamp(0, i64::MAX - 1);

@@ -221,28 +221,15 @@ fn deleted_records_are_listed_and_can_be_redelivered_once_they_are_undeleted() {
 }
 
 #[test]
-fn the_list_of_discarded_records_is_bounded_and_counts_what_it_drops() {
-    let mut queue = Queue::new(2_020, 2);
-    while let [(offsets, _)] = &queue.fetch("a", 2, false)[..] {
-        queue.ack("a", offsets.start..offsets.start + 1, Reject).unwrap();
-        queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
-    }
-    let state = queue.commit();
-    assert_eq!((state.discarded().count(), state.unlisted()), (discarded::SHORT_LIST, 10));
-    assert_eq!(state.to_bytes()[0], 1, "older versions read it");
-    assert_eq!(state.discarded_total(Cause::Rejected), 1_010);
-}
-
-#[test]
 fn consecutive_records_stay_listed_in_whatever_order_they_are_discarded() {
-    let mut queue = Queue::new(8_000, 100);
+    let mut queue = Queue::new(24_000, 100);
     while let [(offsets, _)] = &queue.fetch("a", 100, false)[..] {
         for offset in offsets.clone().rev() {
             queue.ack("a", offset..offset + 1, Reject).unwrap();
         }
         assert_eq!(queue.commit().unlisted(), 0);
     }
-    assert_eq!(queue.group().redeliver(&[0..8_000], &(0..8_000)), [0..8_000]);
+    assert_eq!(queue.group().redeliver(&[0..24_000], &(0..24_000)), [0..24_000]);
 }
 
 #[test]
@@ -368,7 +355,7 @@ fn an_import_is_adopted_by_the_first_fetch_and_never_overwrites_progress() {
 
 #[test]
 fn the_new_state_version_is_written_only_after_a_share_entry() {
-    assert_eq!((PartitionState::new().encode()[0], Queue::new(0, 1).replica.encode()[0]), (2, 10));
+    assert_eq!((PartitionState::new().encode()[0], Queue::new(0, 1).replica.encode()[0]), (9, 10));
 }
 
 #[test]
@@ -455,19 +442,17 @@ fn a_corrupt_entry_is_rejected_or_leaves_a_state_that_can_be_stored() {
 }
 
 #[test]
-fn a_list_gets_its_id_with_the_first_discard_that_allows_it_and_loses_it_with_the_group() {
+fn a_list_gets_its_id_with_the_first_discard_and_loses_it_with_the_group() {
     let mut queue = Queue::new(4, 4);
     queue.fetch("a", 4, false);
-    queue.ack("a", 0..1, Reject).unwrap();
     assert_eq!(queue.commit().list_id(), None);
-    queue.policy.allows_list_id = true;
-    for offset in 1..3 {
-        queue.now.wall_ms = 10 * offset;
+    for (offset, wall_ms) in [(0, 10), (1, 7), (2, 20), (3, 30)] {
+        queue.now.wall_ms = wall_ms;
         queue.ack("a", offset..offset + 1, Reject).unwrap();
     }
     let state = queue.commit();
     let listed: Vec<_> = state.discarded().map(|range| (range.offsets.clone(), range.at_ms)).collect();
-    assert_eq!((state.list_id(), listed), (Some(10), vec![(0..1, 7), (1..3, 20)]));
+    assert_eq!((state.list_id(), listed), (Some(10), vec![(0..1, 10), (1..2, 7), (2..4, 30)]));
     queue.leader.reset("g", 0, None).unwrap();
     assert_eq!(queue.commit().list_id(), Some(10));
     queue.leader.delete("g", None).unwrap();
@@ -478,7 +463,6 @@ fn a_list_gets_its_id_with_the_first_discard_that_allows_it_and_loses_it_with_th
 /// Rejects every second record.
 fn with_scattered_rejections(records: i64) -> Queue {
     let mut queue = Queue::new(records, 2);
-    queue.policy.allows_long_list = true;
     while let [(offsets, _)] = &queue.fetch("a", 2, false)[..] {
         queue.ack("a", offsets.start..offsets.start + 1, Reject).unwrap();
         queue.ack("a", offsets.start + 1..offsets.end, Accept).unwrap();
@@ -487,10 +471,11 @@ fn with_scattered_rejections(records: i64) -> Queue {
 }
 
 #[test]
-fn a_long_list_is_bounded_too_and_is_redelivered_at_once_within_the_lock_limit() {
+fn the_list_is_bounded_and_is_redelivered_at_once_within_the_lock_limit() {
     let mut queue = with_scattered_rejections(20_020);
     let state = queue.commit();
     assert_eq!((state.discarded().count(), state.unlisted()), (discarded::LONG_LIST, 10));
+    assert_eq!(state.discarded_total(Cause::Rejected), 10_010);
     assert_eq!(queue.group().redeliver(&[0..20_020], &(0..20_020)).len(), discarded::LONG_LIST);
     assert_eq!(queue.discarded(), []);
     let acquired = [30, 500, 500, 500].map(|most| queue.fetch("a", most, true).len());
@@ -498,15 +483,13 @@ fn a_long_list_is_bounded_too_and_is_redelivered_at_once_within_the_lock_limit()
 }
 
 #[test]
-fn a_shortened_list_has_the_first_format_and_counts_the_dropped_records() {
-    let mut state = with_scattered_rejections(2_020).commit();
-    assert_eq!(state.to_bytes()[0], 2);
-    state.shorten_list();
-    assert_eq!(
-        (state.to_bytes()[0], state.discarded().count(), state.unlisted()),
-        (1, discarded::SHORT_LIST, 10)
-    );
-    assert_eq!(ShareState::from_bytes(&state.to_bytes()), Ok(state));
+fn lists_from_before_ids_are_read_and_keep_their_format() {
+    for (records, version) in [(2_000, 1), (2_020, 2)] {
+        let mut state = with_scattered_rejections(records).commit();
+        state.discarded.id = None;
+        assert_eq!(state.to_bytes()[0], version);
+        assert_eq!(ShareState::from_bytes(&state.to_bytes()), Ok(state));
+    }
 }
 
 #[test]

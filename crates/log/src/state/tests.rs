@@ -1,5 +1,6 @@
 //! Each test applies a log and checks the state that follows from it.
 
+use bytes::{Bytes, BytesMut};
 use proptest::prelude::*;
 
 use super::*;
@@ -37,7 +38,6 @@ fn reopened(state: &PartitionState) -> PartitionState {
 fn stored_records_without_a_timestamp_are_as_old_as_the_first_stamp() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 1, &[batch(&[-1], None)])).unwrap();
-    assert_eq!(state.encode()[0], VERSION, "older nodes can read the state until the first stamp");
     let mut state = reopened(&state);
     let first = state.due_stamp(500).unwrap();
     state.apply(&entry(at(1, 2), 1, 1, &[batch(&[-1], None)])).unwrap();
@@ -167,7 +167,6 @@ fn a_control_entry_moves_the_log_start_and_takes_up_no_offset() {
 fn the_local_log_start_lies_between_the_log_start_and_the_end_and_nothing_else_follows_it() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 4, &[batch(&[10, 20, 30, 40], None)])).unwrap();
-    let before = state.encode();
     let mut index = 1;
     let mut control = |state: &mut PartitionState, control: Control| {
         index += 1;
@@ -178,9 +177,7 @@ fn the_local_log_start_lies_between_the_log_start_and_the_end_and_nothing_else_f
     assert_eq!(control(&mut state, Control::LocalLogStart(2)), (0, 2));
     assert_eq!(state.times().find(10, 4), Some(0..4), "older records are found all the same");
     assert_eq!(control(&mut state, Control::LocalLogStart(1)), (0, 2), "never back");
-    assert_ne!(state.encode()[0], before[0], "an older build cannot read that");
     assert_eq!(control(&mut state, Control::LogStart(3)), (3, 3));
-    assert_eq!(state.encode()[0], before[0], "it can read this");
     assert_eq!(control(&mut state, Control::LocalLogStart(99)), (3, 4));
 }
 
@@ -255,8 +252,58 @@ fn a_state_of_version_1_is_read_with_intervals_as_small_as_they_can_be() {
     let intervals: Vec<_> = state.times().spans(3).map(|s| (s.end, s.newest, s.bytes)).collect();
     assert_eq!(intervals, [(2, Some(10), 64 << 10), (3, Some(20), 100)]);
     let encoded = state.encode();
-    assert_eq!(encoded[0], 2);
+    assert_eq!(encoded[0], 9);
     assert_eq!(PartitionState::decode(&encoded), Ok(state));
+}
+
+#[test]
+fn every_version_is_read() {
+    // Signed numbers are written twice as large.
+    let (position, log_start, end) = (vec![1, 7, 4], vec![2], vec![6, 0]);
+    let base = PartitionState::new();
+    let written = |encode: &dyn Fn(&mut BytesMut)| {
+        let mut out = BytesMut::new();
+        encode(&mut out);
+        out.to_vec()
+    };
+    let cleaning = Cleaning::default().extend(2, 1, 5);
+    for version in 2..=9 {
+        let from = |first: u8, bytes: Vec<u8>| if version >= first { bytes } else { Vec::new() };
+        let bytes = [
+            vec![version],
+            position.clone(),
+            log_start.clone(),
+            from(3, vec![4, 0, 2, 18]),
+            from(5, vec![1]),
+            from(4, written(&|out| cleaning.encode(out))),
+            end.clone(),
+            written(&|out| base.epochs.encode(out)),
+            written(&|out| base.producers.encode(out)),
+            written(&|out| base.times.encode(out)),
+            from(5, written(&|out| base.transactions.encode(out))),
+            from(6, vec![4]),
+            from(7, written(&|out| base.prefix.encode(out)).repeat(2)),
+            from(8, vec![1, 0, 0]),
+            from(9, vec![6]),
+        ];
+        let expected = PartitionState {
+            applied: at(1, 4),
+            log_start: 1,
+            end: 3,
+            local_log_start: if version >= 3 { 2 } else { 1 },
+            deleted: (version >= 3).then_some(Deleted {
+                from: 0,
+                until: 1,
+                at_ms: 9,
+                by_retention: version >= 8,
+            }),
+            cleaning: (version >= 4).then_some(cleaning),
+            validated_from: (version >= 6).then_some(2),
+            copied_end: (version >= 9).then_some(3),
+            ..PartitionState::new()
+        };
+        assert_eq!(PartitionState::decode(&bytes.concat()), Ok(reopened(&expected)), "version {version}");
+    }
 }
 
 #[test]
@@ -369,7 +416,7 @@ proptest! {
 fn the_first_validation_mark_counts_and_is_stored() {
     let mut state = PartitionState::new();
     state.apply(&entry(at(1, 1), 0, 2, &[batch(&[10, 20], None)])).unwrap();
-    assert_eq!((state.validated_from(), state.encode()[0]), (None, VERSION));
+    assert_eq!(state.validated_from(), None);
     state.control(at(1, 2), &Control::Validated.encode()).unwrap();
     state.apply(&entry(at(1, 3), 2, 1, &[batch(&[30], None)])).unwrap();
     state.control(at(1, 4), &Control::Validated.encode()).unwrap();

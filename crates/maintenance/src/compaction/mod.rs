@@ -28,7 +28,7 @@ use chronik_cluster::calls::{JsonCall, Method};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Cleaning;
-use chronik_metadata::{Compaction, PREFIX_LEVEL, Replica, compaction};
+use chronik_metadata::{Compaction, Replica, compaction};
 use chronik_node::base::tasks::Period;
 use chronik_partition::{Checked, Cleanable, CleanedLog, CleaningLimits, LivePartition, PrefixError};
 use chronik_raft::GroupId;
@@ -243,7 +243,7 @@ impl Maintenance {
         partition: &LivePartition,
         compaction: &Compaction,
     ) -> Result<(), PrefixError> {
-        let is_possible = self.context.metadata.image().level() >= PREFIX_LEVEL && is_all_local(partition);
+        let is_possible = is_all_local(partition);
         let order = partition.cleaning().filter(|order| is_possible && partition.cleaned().fulfils(order));
         if let Some((order, term)) = order.zip(partition.ready_term()) {
             // A replica with a full disk accepts control entries, and chunks are large ones.

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use chronik_log::Retention;
-use chronik_metadata::{EXPIRY_LEVEL, MetadataImage, TopicDefaults};
+use chronik_metadata::{MetadataImage, TopicDefaults};
 use chronik_node::base::context::Context;
 use chronik_node::base::expiry::ExpiryRule;
 use chronik_raft::GroupId;
@@ -21,8 +21,6 @@ use chronik_raft::GroupId;
 pub struct Baselines {
     /// The metadata and the defaults that were seen last.
     seen: Option<(Arc<MetadataImage>, TopicDefaults)>,
-    /// Whether the cluster was below feature level 14 then.
-    is_before_upgrade: bool,
     /// The retention and the number of partitions of each topic.
     topics: HashMap<Uuid, (Retention, usize)>,
     /// The baselines that count for partitions whose log has none.
@@ -49,11 +47,6 @@ impl Baselines {
                 Some(changed) => changed.iter().filter_map(|id| image.topic_by_id(id)).collect(),
                 None => image.topics().collect(),
             };
-        let is_before_upgrade = image.level() < EXPIRY_LEVEL;
-        if std::mem::replace(&mut self.is_before_upgrade, is_before_upgrade) && !is_before_upgrade {
-            // Slow topics have kept records beyond their retention until now.
-            self.unstored.clear();
-        }
         for topic in affected {
             let retention = ExpiryRule::of(topic, &defaults).retention;
             let before = self.topics.insert(topic.id, (retention, topic.partitions.len()));

@@ -21,7 +21,7 @@ use super::Maintenance;
 use super::unvalidated::READ_TIME;
 use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Retention;
-use chronik_metadata::{EXPIRY_LEVEL, Topic};
+use chronik_metadata::Topic;
 use chronik_node::base::expiry::ExpiryRule;
 use chronik_node::base::partitions::worklist::for_each;
 use chronik_node::base::tasks::{RETRY_INTERVAL, Task};
@@ -165,17 +165,12 @@ impl Maintenance {
         Some(expired.min(self.archive.readable_below(partition)))
     }
 
-    fn has_expiry_level(&self) -> bool {
-        self.context.metadata.image().level() >= EXPIRY_LEVEL
-    }
-
     /// Whether this node leads the partition, and keeps write times and a baseline in its log.
     fn stores_expiry(&self, partition: &LivePartition) -> bool {
         let image = self.context.metadata.image();
         let may_expire =
             |topic: &Topic| !topic.internal || self.context.retention(topic) != Retention::default();
-        self.has_expiry_level()
-            && partition.ready_term().is_some()
+        partition.ready_term().is_some()
             && partition.bounds().1 > 0
             && image.topic_by_id(&partition.topic()).is_some_and(|topic| may_expire(topic))
     }
@@ -234,26 +229,6 @@ impl Maintenance {
         }
     }
 
-    /// Deletes the records below `offset`, and makes `retention` the baseline.
-    async fn delete(
-        &self,
-        partition: &LivePartition,
-        offset: i64,
-        retention: Retention,
-        is_kept: bool,
-    ) -> Result<i64, DeleteError> {
-        if self.has_expiry_level() {
-            return partition.retain(retention, offset, is_kept.then(now_ms)).await;
-        }
-        let log_start = if is_kept {
-            partition.set_aside(offset, now_ms()).await?
-        } else {
-            partition.propose_log_start(offset).await?
-        };
-        self.baselines.lock().unstored.insert(partition.id(), retention);
-        Ok(log_start)
-    }
-
     async fn delete_expired(&self, partition: &Arc<LivePartition>) -> Result<(), String> {
         let (_lock, group) = (partition.lock_log_start().await, partition.id());
         if partition.ready_term().is_none() {
@@ -292,7 +267,7 @@ impl Maintenance {
         // A linked topic may be the only copy that is left.
         let may_be_last_copy = image.is_linked(group) && partition.deleted().is_none();
         let is_kept = (is_shortened || may_be_last_copy) && self.context.keeps_deleted_records(group);
-        let deletion = self.delete(partition, found.below, rule.retention, is_kept);
+        let deletion = partition.retain(rule.retention, found.below, is_kept.then(now_ms));
         let deletion = self.context.note_deleted(partition, found.below, deletion);
         if let Some(log_start) = self.propose(partition, deletion).await? {
             let (topic, index) = (&topic.name, partition.index());

@@ -1,11 +1,13 @@
 //! The feature level: which commands it allows, and how it is raised.
 
+use chronik_util::VersionRange;
+
 use super::Applied;
-use crate::broker::{Broker, BrokerId};
+use crate::broker::{Broker, BrokerId, Standing};
 use crate::command::{Command, Outcome};
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
-use crate::level::{Level, PLACEMENT_LEVEL, level_of};
+use crate::level::{Level, MIN_SERVING_LEVEL, PLACEMENT_LEVEL, level_of};
 
 impl MetadataImage {
     /// Rejects a command that needs a newer feature level than the one in force. The leader of the metadata
@@ -31,6 +33,26 @@ impl MetadataImage {
         Err(MetadataError::LevelTooLow { needed, level, behind })
     }
 
+    /// Returns the commands that raise the cluster to [`MIN_SERVING_LEVEL`], if it is below. Every release applies them alike.
+    ///
+    /// A broker that is not running cannot register its newer levels, so they are registered for it. That claim holds
+    /// whenever the broker takes part again, because nodes reject a peer that lacks this level.
+    pub fn commands_for_serving_level(&self) -> Vec<Command> {
+        let register = |broker: &Broker| Command::RegisterBroker {
+            id: broker.id,
+            directory_id: broker.directory_id,
+            endpoints: broker.endpoints.clone(),
+            rack: broker.rack.clone(),
+            version: broker.version.clone(),
+            levels: VersionRange { newest: MIN_SERVING_LEVEL, ..broker.levels },
+            standing: Standing::Member,
+        };
+        let behind = self.brokers().values().filter(|broker| !broker.levels.contains(MIN_SERVING_LEVEL));
+        let raise =
+            (self.level < MIN_SERVING_LEVEL).then_some(Command::RaiseLevel { level: MIN_SERVING_LEVEL });
+        behind.map(register).chain(raise).collect()
+    }
+
     pub(super) fn raise_level(&mut self, level: Level) -> Applied {
         if level > self.level {
             let behind = self.brokers_without(level);
@@ -54,7 +76,8 @@ impl MetadataImage {
         Err(MetadataError::BrokerLacksLevel { id, version, known, level: self.level })
     }
 
-    fn brokers_without(&self, level: Level) -> Vec<BrokerId> {
+    /// The brokers whose registration lacks this level.
+    pub fn brokers_without(&self, level: Level) -> Vec<BrokerId> {
         self.brokers().values().filter(|b| !b.levels.contains(level)).map(|b| b.id).collect()
     }
 }

@@ -36,7 +36,7 @@ impl MetadataImage {
                 return Err(MetadataError::LastBroker { id: broker.id });
             }
         }
-        if metadata_from.is_some() && self.level >= crate::TIMELINE_LEVEL {
+        if metadata_from.is_some() && self.level >= crate::level::TIMELINE_LEVEL {
             after.timelines.note_metadata_recovery();
         }
         after.level = after.level.max(RECOVERY_LEVEL);
@@ -111,7 +111,7 @@ impl MetadataImage {
         let reused_from = (self.level >= REUSED_OFFSETS_LEVEL).then_some(end_offset.max(archived_end));
         let earlier = partition.recovery.iter().flat_map(Recovery::reuses);
         let earlier = earlier
-            .filter(|(from, _)| self.level >= crate::TIMELINE_LEVEL && Some(*from) < reused_from)
+            .filter(|(from, _)| self.level >= crate::level::TIMELINE_LEVEL && Some(*from) < reused_from)
             .collect();
         let recovery = Some(Recovery {
             copy,

@@ -25,7 +25,8 @@ pub(crate) const MAX_PARTITIONS: usize = 200_000;
 impl MetadataImage {
     /// Whether only an internal topic can have this name. Earlier commands keep their effect when they are replayed.
     pub(super) fn is_reserved(&self, name: &str) -> bool {
-        is_internal(name) && (name != crate::SHARE_GROUP_STATE || self.level() >= crate::SHARE_GROUPS_LEVEL)
+        is_internal(name)
+            && (name != crate::SHARE_GROUP_STATE || self.level() >= crate::level::SHARE_GROUPS_LEVEL)
     }
 
     pub(super) fn create_topic(

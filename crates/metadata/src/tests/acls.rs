@@ -95,7 +95,7 @@ fn there_is_a_limit() {
 fn a_cluster_with_older_brokers_has_no_lists() {
     let mut image = cluster(1);
     for command in [creation(&["a"]), deletion(&["a"])] {
-        assert_eq!(level_of(&command), ACCESS_LEVEL);
+        assert_eq!(level_of(&command), 3);
         assert_eq!(refusal(&mut image, command), "feature_level_too_low");
     }
 }

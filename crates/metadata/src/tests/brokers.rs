@@ -264,7 +264,7 @@ fn a_drained_broker_is_not_being_removed() {
 fn a_broker_has_further_listeners_until_another_directory_takes_its_slot() {
     let mut image = cluster(2);
     assert_eq!(refusal(&mut image, listen(1, "outside1", 9094)), "feature_level_too_low");
-    image.apply(Command::RaiseLevel { level: ACCESS_LEVEL }).unwrap();
+    image.apply(Command::RaiseLevel { level: 3 }).unwrap();
     assert_eq!(image.apply(listen(1, "outside1", 9094)), Ok(Outcome::ListenersSet));
     assert_eq!(refusal(&mut image, listen(2, "outside1", 9094)), "address_taken");
     assert_eq!(refusal(&mut image, listen(2, "host1", 9092)), "address_taken");

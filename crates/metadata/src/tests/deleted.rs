@@ -214,7 +214,7 @@ fn tombstones_are_bounded_and_displace_no_unfinished_erasure() {
 #[test]
 fn below_the_level_of_erasure_the_snapshot_has_no_tombstones() {
     let mut image = cluster(3);
-    image.apply(Command::RaiseLevel { level: crate::EXPIRY_LEVEL - 1 }).unwrap();
+    image.apply(Command::RaiseLevel { level: crate::level::EXPIRY_LEVEL - 1 }).unwrap();
     image.apply(create("a", 1, 1, 1)).unwrap();
     image.apply(Command::DeleteTopic { id: id(1) }).unwrap();
     assert!(image.apply(erase(1)).is_err());

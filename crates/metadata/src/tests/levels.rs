@@ -1,6 +1,7 @@
 //! The feature level: nothing is written that a registered broker does not know.
 
 use super::*;
+use crate::level::SHARE_GROUPS_LEVEL;
 
 const TIMESTAMPS: &str = "message.timestamp.after.max.ms";
 
@@ -140,4 +141,23 @@ fn the_level_is_in_the_snapshot_and_can_be_read_without_the_rest() {
     assert_eq!(level_of_snapshot(&snapshot).unwrap(), 2);
     assert_eq!(level_of_snapshot(br#"{"level": 9, "brokers": "of another kind"}"#).unwrap(), 9);
     assert_eq!(level_of_snapshot(b"{}").unwrap(), FIRST_LEVEL, "of a build without levels");
+}
+
+#[test]
+fn an_absent_broker_changes_only_its_levels_on_the_way_to_the_serving_level() {
+    let mut image = cluster_of(&[LEVELS, range(1, 15), range(1, 1)]);
+    image.apply(Command::SetDrained { id: 2, drained: true }).unwrap();
+    let mut expected = image.brokers().clone();
+    for id in [2, 3] {
+        expected.get_mut(&id).unwrap().levels = range(1, MIN_SERVING_LEVEL);
+    }
+    // The commands are determined anew after each one, as after a crash.
+    while let Some(command) = image.commands_for_serving_level().into_iter().next() {
+        assert_eq!(level_of(&command), FIRST_LEVEL, "every release can apply it");
+        image.apply(command).unwrap();
+    }
+    assert_eq!((image.level(), image.brokers()), (MIN_SERVING_LEVEL, &expected));
+    assert_eq!(refusal(&mut image, raise(LEVELS.newest)), "feature_level_unknown", "they may run 2.6");
+    assert_eq!(refusal(&mut image, knowing(2, range(1, 15))), "feature_level_unknown");
+    image.apply(knowing(2, LEVELS)).unwrap();
 }

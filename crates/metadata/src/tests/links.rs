@@ -1,6 +1,7 @@
 //! Links create read-only topics, and a promotion opens them.
 
 use super::*;
+use crate::level::RELINK_LEVEL;
 use crate::link::{Connection, Fault, FaultKind, Link, LinkChange, LinkedTopic};
 
 const LINK: Uuid = Uuid::from_u128(100);
@@ -31,7 +32,7 @@ fn change(image: &mut MetadataImage, change: impl Into<Command>) {
 
 fn linked() -> MetadataImage {
     let mut image = cluster(3);
-    change(&mut image, Command::RaiseLevel { level: LINK_LEVEL });
+    change(&mut image, Command::RaiseLevel { level: 13 });
     change(&mut image, LinkChange::Create(link()));
     change(&mut image, add("orders", 1));
     image
@@ -224,8 +225,8 @@ fn an_undecided_transaction_waits_for_its_level_and_stops_the_partition_for_good
     let mut image = linked();
     let fault =
         LinkChange::AddFaults(vec![(TOPIC, Fault { partition: 0, kind: FaultKind::Undecided, offset: 10 })]);
-    assert_eq!(level_of(&fault.clone().into()), crate::TIMELINE_LEVEL);
-    change(&mut image, Command::RaiseLevel { level: crate::TIMELINE_LEVEL });
+    assert_eq!(level_of(&fault.clone().into()), crate::level::TIMELINE_LEVEL);
+    change(&mut image, Command::RaiseLevel { level: crate::level::TIMELINE_LEVEL });
     change(&mut image, fault);
     change(&mut image, LinkChange::Resume(LINK));
     change(&mut image, LinkChange::Verified(1, 20));

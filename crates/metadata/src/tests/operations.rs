@@ -38,7 +38,7 @@ fn a_cancelled_operation_remembers_how_far_it_came() {
     let mut image = cluster(3);
     let id = started(&mut image, rebalance()).id;
     assert_eq!(refusal(&mut image, halfway(id)), "feature_level_too_low");
-    image.apply(Command::RaiseLevel { level: PROGRESS_LEVEL }).unwrap();
+    image.apply(Command::RaiseLevel { level: 6 }).unwrap();
     image.apply(halfway(id)).unwrap();
     assert_eq!(image.operation(id).unwrap().progress, None, "it still runs");
     image.apply(end(id, OperationResult::Cancelled)).unwrap();

@@ -1,6 +1,7 @@
-//! Placement and pins, before and after [`PLACEMENT_LEVEL`].
+//! Placement and pins, before and after `PLACEMENT_LEVEL`.
 
 use super::*;
+use crate::level::PLACEMENT_LEVEL;
 
 /// Three brokers. The first two hold a topic of six partitions that an operator has assigned.
 fn assigned(level: Level) -> MetadataImage {

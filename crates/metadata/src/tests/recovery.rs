@@ -1,6 +1,7 @@
 //! A majority is permanently lost: what continues, from which log, and what is rejected.
 
 use super::*;
+use crate::level::RENEWAL_LEVEL;
 
 const NOW: i64 = 1_000;
 

@@ -1,6 +1,7 @@
 //! The stored state of automatic repair.
 
 use super::*;
+use crate::level::REPAIR_LEVEL;
 
 fn created_at(level: Level) -> MetadataImage {
     let mut image = MetadataImage::new();

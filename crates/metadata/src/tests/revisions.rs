@@ -76,5 +76,5 @@ fn only_commands_with_subjects_are_tracked_and_only_from_their_level_on() {
     let tracked = |command| Command::Tracked { command: Box::new(command) };
     let nested = tracked(tracked(quota(1.0)));
     assert_eq!(image().apply(nested).unwrap_err().code().as_str(), "invalid_request");
-    assert_eq!(level_of(&tracked(quota(1.0))), REVISION_LEVEL);
+    assert_eq!(level_of(&tracked(quota(1.0))), 12);
 }

@@ -7,7 +7,7 @@ use crate::timelines::Fork;
 /// Four brokers, and a partition on the first three.
 fn original() -> MetadataImage {
     let mut image = cluster(4);
-    image.apply(Command::SetClusterId { cluster_id: "original".into(), level: LINK_LEVEL }).unwrap();
+    image.apply(Command::SetClusterId { cluster_id: "original".into(), level: 13 }).unwrap();
     image.apply(explicit("a", 1, &[&[1, 2, 3]])).unwrap();
     image
 }
@@ -60,7 +60,7 @@ fn a_rollback_renews_the_restored_brokers_and_removes_the_others() {
 #[test]
 fn every_restored_broker_repeats_the_erasures() {
     let (mut image, topic) = (original(), Uuid::from_u128(9));
-    image.apply(Command::RaiseLevel { level: crate::EXPIRY_LEVEL }).unwrap();
+    image.apply(Command::RaiseLevel { level: crate::level::EXPIRY_LEVEL }).unwrap();
     image.apply(Command::EraseTopics { topics: [(topic, "b".into())].into() }).unwrap();
     for broker in [Some(1), Some(2), Some(3), Some(4), None] {
         image.apply(Command::ConfirmErasure { topics: [topic].into(), broker, unverified: None }).unwrap();

@@ -31,7 +31,7 @@ fn remove(user: &str, mechanism: ScramMechanism) -> UserChange {
 
 fn modern() -> MetadataImage {
     let mut image = cluster(1);
-    image.apply(Command::RaiseLevel { level: ACCESS_LEVEL }).unwrap();
+    image.apply(Command::RaiseLevel { level: 3 }).unwrap();
     image
 }
 
@@ -54,7 +54,7 @@ fn a_user_has_a_credential_for_each_mechanism_and_goes_with_the_last() {
 fn an_old_password_is_kept_from_level_5_on() {
     let (mut image, one) = (modern(), credential("one"));
     let set = alter(&[UserChange::Set { user: "alice".into(), credential: one.clone() }]);
-    assert_eq!(level_of(&set), ACCESS_LEVEL);
+    assert_eq!(level_of(&set), 3);
     image.apply(set.clone()).unwrap();
     let replace = replace_password(&one, "two");
     assert_eq!(refusal(&mut image, replace.clone()), "feature_level_too_low");

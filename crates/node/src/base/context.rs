@@ -28,8 +28,8 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::voters::VoterSelector;
 use chronik_log::Retention;
 use chronik_metadata::{
-    BrokerId, MetadataImage, Replica, Topic, TopicDefaults, UNDELETE_RECORDS_LEVEL, brokers_of, is_tiered,
-    local_retention_bytes, local_retention_ms,
+    BrokerId, MetadataImage, Replica, Topic, TopicDefaults, brokers_of, is_tiered, local_retention_bytes,
+    local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -261,7 +261,6 @@ impl Context {
             segments.unwrap_or_else(|| self.liveness.room(broker)) == DiskSpaceLevel::Ample
         };
         self.config.upkeep.undelete_within.is_some()
-            && image.level() >= UNDELETE_RECORDS_LEVEL
             && image.partition(group).is_some_and(|(_, _, partition)| partition.members().all(has_room))
     }
 

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::base::context::Context;
 use chronik_log::Retention;
-use chronik_metadata::{EXPIRY_LEVEL, Topic, TopicDefaults, retention_bytes, retention_ms, segment_ms};
+use chronik_metadata::{Topic, TopicDefaults, retention_bytes, retention_ms, segment_ms};
 use chronik_partition::{Checked, Expired, LivePartition, ReadError};
 
 /// How long a preview reads one partition. After that it reports the most that retention may delete.
@@ -106,9 +106,8 @@ impl Context {
         let Some(linked) = image.linked(&topic.id) else { return false };
         let (name, partitions, config) = (topic.name.clone(), Vec::new(), linked.settings.clone());
         let at_source = ExpiryRule::of(&Topic { name, partitions, config, ..*topic }, defaults).retention;
-        image.level() < EXPIRY_LEVEL
-            || (partition.source_silence() < SOURCE_TIMEOUT
-                && !ExpiryRule::of(topic, defaults).retention.is_shorter_than(&at_source))
+        partition.source_silence() < SOURCE_TIMEOUT
+            && !ExpiryRule::of(topic, defaults).retention.is_shorter_than(&at_source)
     }
 
     /// Finds the records in `offsets` that have expired at `now_ms`. Reads the log for at most about `time`.
@@ -123,13 +122,9 @@ impl Context {
         let by_index = |retention| {
             partition.expired_from(offsets.start, retention, now_ms).min(offsets.end).max(offsets.start)
         };
-        let found = if self.metadata.image().level() >= EXPIRY_LEVEL {
-            let deadline = Instant::now() + time / 2;
-            partition.find_expired(offsets.clone(), rule.retention, rule.delay_ms(), now_ms, deadline).await
-        } else {
-            let below = by_index(rule.retention);
-            Expired { below, error: None, at_most: below }
-        };
+        let deadline = Instant::now() + time / 2;
+        let found =
+            partition.find_expired(offsets.clone(), rule.retention, rule.delay_ms(), now_ms, deadline).await;
         let Some(oldest_kept) = rule.retention.oldest_kept(now_ms) else { return found };
         // Batch headers that no leader has validated may understate the newest timestamp.
         let surplus = by_index(Retention { ms: None, ..rule.retention }).min(found.below);

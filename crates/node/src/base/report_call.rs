@@ -40,8 +40,3 @@ pub async fn brief_report(caller: &Caller, node: BrokerId) -> Option<NodeReport>
     let report = caller.call(node, NodeReportCall(request)).await.ok()?;
     NodeReport::decode(report).ok()
 }
-
-/// Returns the clock of the node's machine from its report, in ms since the epoch.
-pub async fn reported_clock_ms(caller: &Caller, node: BrokerId) -> Option<i64> {
-    Some(brief_report(caller, node).await?.now_ms)
-}

@@ -9,7 +9,7 @@ use std::time::Duration;
 use chronik_admin_types::v1::Hazards;
 use chronik_cluster::ProposalError;
 use chronik_history::{Consequences, ExactChange, destructive, redundancy};
-use chronik_metadata::{Command, EXPIRY_LEVEL, Outcome, REVISION_LEVEL, Revision};
+use chronik_metadata::{Command, Outcome, Revision};
 use uuid::Uuid;
 
 use crate::base::context::Context;
@@ -33,12 +33,10 @@ impl Context {
         consequences: &Consequences,
     ) -> Result<Outcome, ProposalError> {
         let at_risk = self.classify(&command, consequences);
-        let Some(subjects) = command.subjects().filter(|_| self.metadata.image().level() >= REVISION_LEVEL)
-        else {
+        let Some(subjects) = command.subjects() else {
             return self.metadata.propose(command, timeout).await;
         };
-        let marks_logs = !at_risk.is_empty() && self.metadata.image().level() >= EXPIRY_LEVEL;
-        let mut logs = if marks_logs { Some(Box::pin(self.log_marks(at_risk)).await) } else { None };
+        let mut logs = if at_risk.is_empty() { None } else { Some(Box::pin(self.log_marks(at_risk)).await) };
         match self.metadata.propose(Command::Tracked { command: Box::new(command) }, timeout).await? {
             Outcome::Tracked { outcome, revisions } => {
                 let mut changed: BTreeMap<_, _> =

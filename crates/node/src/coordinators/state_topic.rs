@@ -16,13 +16,12 @@ use crate::data::group_config;
 use chronik_cluster::live_config::LiveConfig;
 use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::{MetadataLog, now_ms};
-use chronik_coordinator::records::OffsetFormat;
 use chronik_coordinator::{
     Catalog, GroupSettings, KnownTopic, LogRecovery, Logged, OffsetStore, StateLog, StateRecord,
     TransactionStep,
 };
 use chronik_log::{BatchBuilder, BatchHeader, BatchSummary, Marker, RecordSet, batches};
-use chronik_metadata::{CONSUMER_PROTOCOL_LEVEL, OFFSET_RECORD_LEVEL, Recovery};
+use chronik_metadata::Recovery;
 use chronik_partition::{AppendError, Appending, DeleteError, LivePartition, NewBatch};
 
 /// One of the two topics.
@@ -142,10 +141,6 @@ impl Catalog for StateTopic {
 }
 
 impl OffsetStore for StateTopic {
-    fn has_consumer_protocol(&self) -> bool {
-        self.metadata.image().level() >= CONSUMER_PROTOCOL_LEVEL
-    }
-
     /// Without a metadata leader no topic changes, and consumers can still start.
     async fn confirm_topics(&self) -> bool {
         self.read_index.clone().confirm().await || self.metadata.leader().is_none()
@@ -161,14 +156,6 @@ impl OffsetStore for StateTopic {
 
     fn offsets_retention(&self) -> Option<Duration> {
         Some(self.config.get().offsets_retention)
-    }
-
-    fn offset_format(&self) -> OffsetFormat {
-        if self.metadata.image().level() >= OFFSET_RECORD_LEVEL {
-            OffsetFormat::Version3
-        } else {
-            OffsetFormat::Version4
-        }
     }
 
     async fn append_steps(

@@ -21,7 +21,7 @@ use chronik_coordinator::partition_for;
 use chronik_coordinator::transactions::{PATIENCE, Protocol};
 use chronik_kafka::backend::InTransaction;
 use chronik_log::ProducerEpoch;
-use chronik_metadata::{MetadataImage, TIMELINE_LEVEL, TRANSACTION_STATE};
+use chronik_metadata::{MetadataImage, TRANSACTION_STATE};
 use chronik_partition::{LivePartition, OpenTransaction};
 use chronik_raft::GroupId;
 
@@ -129,7 +129,7 @@ pub(crate) fn in_doubt(image: &MetadataImage, partition: &LivePartition) -> Vec<
 fn recovered_end(image: &MetadataImage, group: GroupId) -> Option<i64> {
     let end = image.partition(group)?.2.recovery.as_ref()?.reused_from;
     // A link copies the lost markers again.
-    end.filter(|_| image.level() >= TIMELINE_LEVEL && !image.is_linked(group))
+    end.filter(|_| !image.is_linked(group))
 }
 
 /// Calls the coordinator of a transactional id once.

@@ -54,7 +54,7 @@ impl JsonCall for HealthHistoryRequest {
     type Reply = NodeHistory;
 }
 
-/// A node's measurements. Older versions send and read only the hour.
+/// A node's measurements.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct NodeHistory {
     #[serde(flatten)]
@@ -109,8 +109,7 @@ impl StatusService {
         since.date(report)
     }
 
-    /// The last day of this node, and of the others that answer in time. Older versions do not support the
-    /// request.
+    /// The last day of this node, and of the others that answer in time.
     pub async fn recall_past(&self) -> DashboardHistory {
         let mut reachable = self.context.members();
         reachable.retain(|id| self.context.liveness.is_reachable(*id));

@@ -1,5 +1,5 @@
 //! Reads and changes share state for coordinators, operators and copies. Changes need the leader, and return
-//! when a quorum has them. Callers check the cluster's feature level before they create state.
+//! when a quorum has them.
 
 use std::ops::Range;
 use std::sync::Arc;

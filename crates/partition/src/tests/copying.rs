@@ -27,7 +27,7 @@ async fn nothing_is_copied_to_another_offset_in_another_term_or_after_the_seal()
     for (term, first) in [(node.term(), 0), (node.term(), 3), (node.term() + 1, 2)] {
         assert_eq!(copy(term, first).await, Err(AppendError::NotLeader));
     }
-    node.partition.seal(node.term(), false, || true).await.unwrap();
+    node.partition.seal(node.term(), || true).await.unwrap();
     assert_eq!(copy(node.term(), 2).await, Err(AppendError::NotLeader));
     assert_eq!(node.partition.bounds(), (0, 2));
 }
@@ -47,7 +47,7 @@ async fn a_producer_with_a_copied_id_is_no_duplicate_after_the_seal() {
     let node = Node::start().await;
     let copied = vec![sequenced(9, 0, 0, 1), transactional(8, 0, 0)];
     node.partition.copy(node.term(), 0, vec![(2, copied)]).await.unwrap();
-    node.partition.seal(node.term(), true, || true).await.unwrap();
+    node.partition.seal(node.term(), || true).await.unwrap();
     assert_eq!(node.partition.last_stable_offset(), 3, "the open transaction is aborted");
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(3));
     node.partition.propose(node.term(), Control::ForgetCopied(3)).await.unwrap();
@@ -76,7 +76,7 @@ async fn every_leader_epoch_of_the_source_reaches_to_the_end_of_the_copied_recor
         |node: &Node, epoch, is_linked| Some(node.partition.end_offset_for_consumer(epoch, is_linked)?.1);
     assert_eq!([1, 7, 500].map(|epoch| end(&node, epoch, true)), [Some(5); 3]);
 
-    node.partition.seal(node.term(), true, || true).await.unwrap();
+    node.partition.seal(node.term(), || true).await.unwrap();
     node.append(&batch(4)).await.unwrap();
     let (own, node) = (node.epoch(), node.restart().await);
     assert_eq!([1, 7, 500].map(|epoch| end(&node, epoch, false)), [Some(5); 3]);

@@ -36,7 +36,6 @@ async fn a_retry_after_quiet_days_is_a_duplicate() {
         sealed(bytes)
     };
     let node = Node::start().await;
-    node.partition.node.stop_producer_clocks();
     node.append(&dated(1, 0, FRIDAY_MS)).await.unwrap();
     assert_eq!(node.append(&dated(2, 0, MONDAY_MS)).await, Ok(1));
     let others: Vec<_> = (1..200).map(|sequence| node.queue(&dated(1, sequence, MONDAY_MS))).collect();

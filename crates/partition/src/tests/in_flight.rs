@@ -30,7 +30,8 @@ impl Node {
 #[tokio::test]
 async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_response_does() {
     let node = Node::start().await;
-    assert_eq!(node.append(&batch(1)).await, Ok(0));
+    // The first idempotent batch of a partition waits for a control entry.
+    assert_eq!(node.append(&sequenced(1, 0, 0, 1)).await, Ok(0));
     let disk = node.hold_disk().await;
     let mut queued = Vec::new();
     for round in 0..3 {
@@ -46,7 +47,7 @@ async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_response_does() 
 #[tokio::test]
 async fn a_batch_that_is_in_flight_already_gets_its_offset_once_it_is_committed() {
     let node = Node::start().await;
-    assert_eq!(node.append(&batch(5)).await, Ok(0));
+    assert_eq!(node.append(&sequenced(1, 0, 0, 5)).await, Ok(0));
     let disk = node.hold_disk().await;
     let first = node.queue(&sequenced(9, 0, 0, 2));
     node.until_in_flight(7).await;

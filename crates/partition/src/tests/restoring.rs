@@ -37,7 +37,7 @@ async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
     let node = Node::start().await;
     assert_eq!(node.partition.restore(node.term(), 10, vec![vec![sequenced(9, 0, 0, 1)]]).await, Ok(11));
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(10), "it is taken for one");
-    node.partition.forget_producers(node.term()).await.unwrap();
+    node.partition.seal(node.term(), || true).await.unwrap();
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(11));
     assert_eq!(node.append(&sequenced(9, 0, 1, 1)).await, Ok(12));
 }
@@ -46,7 +46,7 @@ async fn a_producer_that_has_the_id_of_a_restored_one_is_no_duplicate_of_it() {
 async fn a_transaction_whose_end_is_not_in_the_archive_is_aborted() {
     let node = Node::start().await;
     assert_eq!(node.partition.restore(node.term(), 0, vec![vec![transactional(9, 4, 0)]]).await, Ok(1));
-    node.partition.forget_producers(node.term()).await.unwrap();
+    node.partition.seal(node.term(), || true).await.unwrap();
     let read = node.partition.read_records(0, 1000, true, crate::Isolation::ReadCommitted).await.unwrap();
     assert_eq!((read.last_stable_offset, read.aborted.len()), (2, 1));
     assert_eq!(node.append(&sequenced(9, 0, 0, 1)).await, Ok(2), "its epoch fences nobody here");

@@ -16,8 +16,6 @@ const POLICY: SharePolicy = SharePolicy {
     has_dead_letters: true,
     retry_backoff: RetryBackoff { initial: Duration::ZERO, max: Duration::ZERO },
     transfer_timeout: Duration::from_hours(1),
-    allows_long_list: true,
-    allows_list_id: true,
 };
 
 fn fetch(member: &str) -> ShareFetch {

@@ -4,12 +4,13 @@
 //! common. A node can therefore be upgraded while the others run as they are.
 
 use std::cmp::Ordering;
+use std::fmt::Display;
 
-use chronik_util::VersionRange;
+use chronik_util::{UPGRADE_REMEDY, VersionRange};
+use tonic::Status;
 use tonic::metadata::{MetadataMap, MetadataValue};
 
 use super::PROTOCOLS;
-use super::direct::layout::Format;
 
 /// The sender's cluster id.
 pub const CLUSTER: &str = "chronik-cluster";
@@ -21,18 +22,15 @@ pub const TO: &str = "chronik-to";
 pub const CLASS: &str = "chronik-class";
 /// The sender's data directory.
 pub const DIRECTORY: &str = "chronik-directory";
-/// The Raft and WAL addresses that the sender advertises. Older builds do not send them.
+/// The Raft and WAL addresses that the sender advertises.
 pub const ADDRESS: &str = "chronik-address";
 /// The newest [position](super::positions) of the receiver that the sender knows. Both sides send it, if they know one.
 pub const POSITION: &str = "chronik-position";
-/// The newest protocol that the sender speaks. Both sides send it; builds that spoke protocol 1 did not.
+/// The newest protocol that the sender speaks. Both sides send it.
 pub const NEWEST: &str = "chronik-protocol";
-/// The oldest protocol that the sender speaks. Builds that spoke protocol 2 did not send it: they spoke no other.
+/// The oldest protocol that the sender speaks.
 pub const OLDEST: &str = "chronik-protocol-oldest";
-/// Present if the sender knows pieces and receipts on a direct stream. Both sides send it.
-pub const PIECES: &str = "chronik-pieces";
-/// The checksum of the other keys of this module and their values. Both sides send it, if they know the checksums of a
-/// direct stream.
+/// The checksum of the other keys of this module and their values. Both sides send it.
 const CHECKSUM: &str = "chronik-checksum";
 
 /// In a rejection: the data directory that the cluster has retired. No request has this key, so a service
@@ -48,7 +46,6 @@ pub fn value<'a>(of: &'a MetadataMap, key: &str) -> &'a str {
 pub fn advertise_protocols(words: &mut MetadataMap) {
     words.insert(NEWEST, MetadataValue::from(PROTOCOLS.newest));
     words.insert(OLDEST, MetadataValue::from(PROTOCOLS.oldest));
-    words.insert(PIECES, MetadataValue::from(1));
 }
 
 /// Adds the checksum to headers that are complete.
@@ -57,10 +54,19 @@ pub fn with_checksum(mut headers: MetadataMap) -> MetadataMap {
     headers
 }
 
-/// Verifies the checksum, if there is one. A wrong [`POSITION`] would make the receiver give up its replicas.
-pub fn verify(headers: &MetadataMap) -> Result<(), String> {
-    if headers.contains_key(CHECKSUM) && value(headers, CHECKSUM).parse() != Ok(checksum(headers)) {
-        return Err("the handshake does not match its checksum; if this recurs, check the network".into());
+/// Verifies the checksum of a peer's headers. A wrong [`POSITION`] would make the receiver give up its replicas.
+///
+/// Versions before 2.6 send no checksum, and are rejected.
+pub fn verify(headers: &MetadataMap, peer: impl Display) -> Result<(), Status> {
+    if !headers.contains_key(CHECKSUM) {
+        return Err(Status::failed_precondition(format!(
+            "node {peer} runs a version before 2.6: {UPGRADE_REMEDY}"
+        )));
+    }
+    if value(headers, CHECKSUM).parse() != Ok(checksum(headers)) {
+        return Err(Status::unavailable(
+            "the handshake does not match its checksum; if this recurs, check the network",
+        ));
     }
     Ok(())
 }
@@ -72,17 +78,6 @@ fn checksum(headers: &MetadataMap) -> u32 {
         headers.iter().filter(|(key, _)| key.as_str().starts_with("chronik-") && key.as_str() != CHECKSUM);
     own.map(|(key, value)| crc32c::crc32c_append(crc32c::crc32c(key.as_ref()), value.as_bytes()))
         .fold(0, u32::wrapping_add)
-}
-
-/// The newest format of a direct stream that the other side knows.
-pub(super) fn format(of: &MetadataMap) -> Format {
-    if of.contains_key(CHECKSUM) {
-        Format::Checksums
-    } else if of.contains_key(PIECES) {
-        Format::Pieces
-    } else {
-        Format::WholeFrames
-    }
 }
 
 /// Reads the protocols that the other side speaks.
@@ -120,13 +115,12 @@ mod tests {
     fn the_checksum_covers_only_the_headers_of_nodes() {
         let mut headers = MetadataMap::new();
         advertise_protocols(&mut headers);
-        assert_eq!((verify(&headers), format(&headers)), (Ok(()), Format::Pieces));
         headers.insert(POSITION, 1.into());
         let mut headers = with_checksum(headers);
         headers.insert("x-proxy", 1.into());
-        assert_eq!((verify(&headers), format(&headers)), (Ok(()), Format::Checksums));
+        verify(&headers, 2).unwrap();
         headers.insert(POSITION, 9.into());
-        assert!(verify(&headers).is_err());
+        assert_eq!(verify(&headers, 2).unwrap_err().code(), tonic::Code::Unavailable);
     }
 
     #[test]

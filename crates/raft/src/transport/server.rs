@@ -252,7 +252,7 @@ impl Peer for Service {
 pub(super) struct Sender {
     id: i32,
     directory: String,
-    /// The addresses that it advertises; empty if it runs an older build.
+    /// The addresses that it advertises; empty if it states none.
     address: String,
     class: Class,
     /// The protocol that both sides use.
@@ -262,7 +262,7 @@ pub(super) struct Sender {
 impl Service {
     /// Checks the node that opens a stream of either kind.
     fn admit(&self, headers: &MetadataMap, certificate: Option<Certificate>) -> Result<Session, Status> {
-        handshake::verify(headers).map_err(Status::unavailable)?;
+        handshake::verify(headers, handshake::value(headers, handshake::FROM))?;
         self.record_foreign_caller(headers);
         let Sender { id: from, directory, address, class, protocol } = self.check(headers)?;
         self.check_certificate(from, certificate.as_ref())?;
@@ -298,7 +298,7 @@ impl Service {
             Err(rejection) => return opening::write(&mut socket, &rejection).await,
         };
         opening::write(&mut socket, &opening::with_headers(session.acceptance())).await?;
-        let (writer, requests) = stream::split(socket, session.from, handshake::format(&headers));
+        let (writer, requests) = stream::split(socket, session.from);
         let (out, responses) = mpsc::channel(2);
         // A later rejection only ends the stream. The peer gets the reason when it reconnects.
         let responses = tokio_stream::StreamExt::map_while(ReceiverStream::new(responses), Result::ok);
@@ -414,7 +414,7 @@ impl Service {
     }
 
     /// Rejects a data directory that the cluster has retired. The rejection names the directory, by which the
-    /// other side recognises it. An older build goes by the status code alone.
+    /// other side recognises it.
     fn check_standing(&self, node: i32, directory: &str) -> Result<(), Status> {
         match self.admission.standing(node, directory) {
             Standing::Good => Ok(()),

@@ -44,7 +44,7 @@ pub(super) struct Session {
     pub service: Service,
     pub from: i32,
     pub directory: String,
-    /// The addresses that the peer advertises; empty if it runs an older build.
+    /// The addresses that the peer advertises; empty if it states none.
     pub address: String,
     pub class: Class,
     /// The certificate of the peer; `None` without TLS.

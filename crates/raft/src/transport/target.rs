@@ -1,5 +1,5 @@
 //! Opens the stream of a link. A bulk link uses a direct stream, or gRPC if the other side does not know the preface:
-//! an older build, or an HTTP/2 proxy.
+//! an HTTP/2 proxy.
 //!
 //! Must never: fall back to gRPC after a rejection or a timeout. A peer that is starting or busy would stay on it.
 
@@ -94,15 +94,14 @@ impl Target {
         match response {
             Ok(response) if response.code() == Code::Ok => {
                 self.agree(response.metadata())?;
-                let (writer, frames) =
-                    stream::split(socket, self.peer, handshake::format(response.metadata()));
+                let (writer, frames) = stream::split(socket, self.peer);
                 Ok((FrameSender::Direct(Box::new(writer)), frames))
             }
             Ok(rejection) => Err(ConnectError::refusal(&rejection, &self.directory_id)),
             Err(cause) => {
                 drop(socket);
                 let halves = self.connect_grpc().await?;
-                info!(peer = self.peer, %cause, "replicating over gRPC: the peer runs an older build, or a proxy is in between");
+                info!(peer = self.peer, %cause, "replicating over gRPC: a proxy is in between");
                 Ok(halves)
             }
         }
@@ -144,7 +143,8 @@ impl Target {
     }
 
     fn agree(&self, response: &MetadataMap) -> Result<(), ConnectError> {
-        handshake::verify(response).map_err(ConnectError::new)?;
+        handshake::verify(response, self.peer)
+            .map_err(|status| ConnectError::refusal(&status, &self.directory_id))?;
         let protocol = handshake::agree(self.me, PROTOCOLS, self.peer, handshake::protocols(response))
             .map_err(ConnectError::wrong_response)?;
         if let Some(positions) = &self.dialer.positions {

@@ -124,8 +124,9 @@ impl Peer for Puppet {
         }
         drop(self.streams.send(TheirSide { said, shown, requests: request.into_inner(), responses }));
         let mut response = Response::new(UnboundedReceiverStream::new(rx));
+        handshake::advertise_protocols(response.metadata_mut());
         if self.manner != Manner::Old {
-            handshake::advertise_protocols(response.metadata_mut());
+            *response.metadata_mut() = handshake::with_checksum(response.metadata().clone());
         }
         Ok(response)
     }
@@ -224,6 +225,10 @@ async fn a_link_to_an_older_build_does_not_come_up() {
         soon("a try", opened.recv()).await.unwrap();
     }
     assert!(!link.is_up() && events.try_recv().is_err());
+    assert_eq!(
+        link.wrong_response(),
+        Some(format!("node 2 runs a version before 2.6: {}", chronik_util::UPGRADE_REMEDY))
+    );
 }
 
 #[tokio::test]

@@ -3,6 +3,9 @@
 //! Each message begins with a `fixed32` field that older builds ignore. It is the CRC32C of the rest of this message and
 //! of all earlier ones on the stream, so a message that HTTP/2 has dropped is noticed too.
 //!
+//! Messages without it are read too, because a hello request must discover a running node of any version: a recovery
+//! or a direct upgrade would otherwise take that node for absent.
+//!
 //! Must never: take a message with a corrupt tag for that of an older build.
 
 use std::marker::PhantomData;

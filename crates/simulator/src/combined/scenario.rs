@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chronik_metadata::{AGREED_TIME_LEVEL, FIRST_LEVEL, LEVELS, SHARE_GROUPS_LEVEL, STREAMS_GROUPS_LEVEL};
+use chronik_metadata::{LEVELS, MIN_SERVING_LEVEL};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -224,20 +224,9 @@ fn settings(parts: &Parts, is_preset: bool, random: &mut StdRng) -> Settings {
         settings.erase_within = Duration::from_mins(1);
     }
     if parts.has(Upgrade) {
-        let oldest = parts.iter().map(oldest_level).max().unwrap_or(FIRST_LEVEL);
-        settings.old_level = Some(random.random_range(oldest..LEVELS.newest));
+        settings.old_level = Some(random.random_range(MIN_SERVING_LEVEL..LEVELS.newest));
     }
     settings
-}
-
-/// The oldest feature level at which the checks of a part hold, or at which it waits for the upgrade.
-fn oldest_level(part: Part) -> u32 {
-    match part {
-        ConsumerGroups | Streams | Jobs | Link | Standby | Restores | Pipeline => STREAMS_GROUPS_LEVEL,
-        Expiry | WrongClocks => AGREED_TIME_LEVEL,
-        Topics | Archive => SHARE_GROUPS_LEVEL - 1,
-        _ => FIRST_LEVEL,
-    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use chronik_admin_types::{RebalanceRequest, RemoveNodeRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_kafka::backend::{Identity, NewTopic};
-use chronik_metadata::{LEVELS, REPAIR_LEVEL};
+use chronik_metadata::{LEVELS, MIN_SERVING_LEVEL};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
@@ -85,7 +85,7 @@ impl Run {
         let upgrade_at = self.random.random_ratio(1, 4).then(|| self.random.random_range(0..EVENTS_PER_RUN));
         for machine in self.cluster.machines.values_mut() {
             machine.set_timing(TIMING);
-            machine.reinstall(if upgrade_at.is_some() { REPAIR_LEVEL } else { LEVELS.newest });
+            machine.reinstall(if upgrade_at.is_some() { MIN_SERVING_LEVEL } else { LEVELS.newest });
         }
         let started = self.prepare(seed).and_then(|()| self.configure()).and_then(|()| self.pass(self.after));
         started.map_err(|what| self.finding("the start", &what))?;
@@ -99,7 +99,6 @@ impl Run {
             played.map_err(|what| self.finding(&format!("the event {event:?}"), &what))?;
             if upgrade_at == Some(number) {
                 self.upgrade().map_err(|what| self.finding("the upgrade", &what))?;
-                exempt.extend(self.image.topics().map(|topic| topic.name.clone()));
             }
         }
         self.check_tolerance(&exempt).map_err(|what| self.finding("the check of the tolerance", &what))?;

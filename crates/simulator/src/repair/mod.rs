@@ -10,7 +10,7 @@ mod tolerance;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_metadata::{MetadataImage, REPAIR_LEVEL};
+use chronik_metadata::MetadataImage;
 use chronik_status::ClusterSnapshot;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -128,7 +128,7 @@ impl Run {
         self.rules.budget = usize::MAX;
         self.clients.keep(repair::observe(observer, self.observations.clone()));
         self.wait_until("the cluster has not formed", |run| {
-            run.image.level() >= REPAIR_LEVEL && run.image.brokers().len() == run.cluster.machines.len()
+            run.image.brokers().len() == run.cluster.machines.len()
         })?;
         let parts = Parts::of([Part::ClassicGroups, Part::Table, Part::Transactions]);
         self.clients.start(LOAD, &parts, &self.cluster.endpoints, &self.cluster.trace, seed);

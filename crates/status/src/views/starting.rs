@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{Affected, FindingCode, HealthReport, Verdict};
 use chronik_metadata::{BrokerId, listed};
+use chronik_util::UPGRADE_REMEDY;
 
 use super::health::Findings;
 
@@ -25,6 +26,8 @@ pub enum Stage {
     Renewing,
     /// It registers with the metadata leader.
     Registering,
+    /// It is registered, but the cluster's feature level is too low for it to serve.
+    RaisingLevel,
     /// It is registered.
     OpeningReplicas,
 }
@@ -42,6 +45,7 @@ impl Stage {
             Self::Joining => "waiting for the cluster to form or to admit it",
             Self::Renewing => "waiting for the cluster to rebuild it",
             Self::Registering => "waiting for the cluster",
+            Self::RaisingLevel => "waiting for the cluster's feature level to rise",
             Self::OpeningReplicas => "opening its replicas",
         }
     }
@@ -81,6 +85,8 @@ pub enum NodeState {
     Missing(Absence, String),
     /// It is marked as a snapshot, and waits until all nodes are.
     Marked,
+    /// It runs a version that this one rejects.
+    TooOld,
     /// It responds.
     Running {
         /// The term and index of the last entry in its copy of the metadata.
@@ -111,7 +117,7 @@ pub fn diagnose(me: BrokerId, start: &Start) -> HealthReport {
     sentences.extend(advice(&start.nodes));
     let missing = start.nodes.iter().filter_map(|(id, state)| match state {
         NodeState::Missing(_, reason) => Some(Affected::node(*id).with(reason)),
-        NodeState::Marked | NodeState::Running { .. } => None,
+        NodeState::Marked | NodeState::TooOld | NodeState::Running { .. } => None,
     });
     let objects = [Affected::node(me)].into_iter().chain(missing).collect();
     let mut findings = Findings::default();
@@ -127,16 +133,23 @@ pub fn diagnose(me: BrokerId, start: &Start) -> HealthReport {
 
 fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
     let mut missing: BTreeMap<Absence, Vec<BrokerId>> = BTreeMap::new();
-    let (mut marked, mut outdated, mut newest) = (Vec::new(), Vec::new(), None);
+    let (mut marked, mut too_old, mut outdated, mut newest) = (Vec::new(), Vec::new(), Vec::new(), None);
     for (&id, state) in nodes {
         match *state {
             NodeState::Missing(absence, _) => missing.entry(absence).or_default().push(id),
             NodeState::Marked => marked.push(id),
+            NodeState::TooOld => too_old.push(id),
             NodeState::Running { metadata, has_lost_writes } => {
                 outdated.extend(has_lost_writes.then_some(id));
                 newest = newest.max(Some((metadata, !has_lost_writes, Reverse(id))));
             }
         }
+    }
+    if !too_old.is_empty() {
+        return vec![format!(
+            "A version before 2.6 runs on {}: {UPGRADE_REMEDY}; see upgrade.md",
+            named(&too_old)
+        )];
     }
     if !marked.is_empty() {
         return vec![format!(

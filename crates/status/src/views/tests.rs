@@ -424,7 +424,7 @@ fn a_listener_is_missing_until_every_node_has_it() {
     ] {
         let listeners = [("outside".into(), chronik_util::HostPort::new(format!("public{id}"), 9094))].into();
         let image = Arc::make_mut(&mut snapshot.image);
-        image.apply(Command::RaiseLevel { level: chronik_metadata::ACCESS_LEVEL }).unwrap();
+        image.apply(Command::RaiseLevel { level: chronik_metadata::MIN_SERVING_LEVEL }).unwrap();
         image.apply(Command::SetListeners { id, listeners }).unwrap();
         assert_eq!(outline(&snapshot), expected);
     }

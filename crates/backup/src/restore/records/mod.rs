@@ -32,7 +32,7 @@ use chronik_cluster::now_ms;
 use chronik_history::Entry;
 use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
-use chronik_metadata::{Command, RELINK_LEVEL, Restoring, SHARE_GROUP_STATE_ID, TIMELINE_LEVEL};
+use chronik_metadata::{Command, Restoring, SHARE_GROUP_STATE_ID};
 use chronik_node::base::tasks::Task;
 use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
 
@@ -412,25 +412,19 @@ impl Archive {
         let (image, (start, end)) = (self.context.metadata.image(), partition.bounds());
         if image.is_linked(partition.id()) {
             // Open transactions stay open: their markers come from the source.
-            if start < end && image.level() >= RELINK_LEVEL {
+            if start < end {
                 let fault =
                     |kind, offset| (partition.topic(), Fault { partition: partition.index(), kind, offset });
                 let mut faults = vec![fault(FaultKind::Restored, end)];
                 // The source's next marker may be that of a later transaction, and no offset is free for an abort.
                 if let Some(first) = partition.undecided().iter().map(|open| open.first).min() {
-                    let is_known = image.level() >= TIMELINE_LEVEL;
-                    faults.push(fault(
-                        if is_known { FaultKind::Undecided } else { FaultKind::MarkerLost },
-                        first,
-                    ));
+                    faults.push(fault(FaultKind::Undecided, first));
                 }
                 propose(LinkChange::AddFaults(faults).into()).await?;
             }
-        } else if from.topic != partition.topic() && image.level() >= RELINK_LEVEL {
-            let is_read_only = || self.context.metadata.image().is_copy(partition.id());
-            partition.seal(*term, true, is_read_only).await?;
         } else if from.topic != partition.topic() {
-            partition.forget_producers(*term).await?;
+            let is_read_only = || self.context.metadata.image().is_copy(partition.id());
+            partition.seal(*term, is_read_only).await?;
         } else {
             partition.abort_undecided(*term).await?;
         }

@@ -8,7 +8,7 @@ use uuid::{Uuid, Version};
 use crate::Node;
 use crate::api::problem::problem;
 use chronik_admin::{BindingObstacle, FirstKey, KeyStore, ResponseFuture, StoredKey, is_issued};
-use chronik_metadata::{AccessKey, AdminKey, BOUND_KEY_LEVEL, Command, FIRST_KEY, MetadataImage};
+use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
 
 impl KeyStore for Node {
     fn key(&self, id: &str) -> Option<StoredKey> {
@@ -36,10 +36,7 @@ impl KeyStore for Node {
     }
 
     fn binding_obstacle(&self) -> Option<BindingObstacle> {
-        if self.access.acl_settings().is_none() {
-            return Some(BindingObstacle::NoAcls);
-        }
-        (self.context.metadata.image().level() < BOUND_KEY_LEVEL).then_some(BindingObstacle::OldNodes)
+        self.access.acl_settings().is_none().then_some(BindingObstacle::NoAcls)
     }
 
     fn metrics_require_key(&self) -> bool {

@@ -7,13 +7,13 @@ use std::fmt::Write as _;
 use chronik_cluster::identity::{DataDir, Identity};
 use chronik_cluster::snapshots::{MetadataCopy, SnapshotMark, SnapshotUse};
 use chronik_config::NodeConfig;
-use chronik_metadata::{BrokerId, MetadataImage, TIMELINE_LEVEL, TRANSACTION_STATE, listed};
+use chronik_metadata::{BrokerId, MIN_SERVING_LEVEL, MetadataImage, TRANSACTION_STATE, listed};
 use chronik_raft::METADATA_GROUP;
 
 use super::read_metadata;
 use super::revocations::own_timeline;
 use crate::startup::host::Host;
-use crate::startup::member::{configured_peers, known_levels};
+use crate::startup::member::configured_peers;
 use crate::startup::metadata_recovery::{RecoveryError, check_user};
 use crate::startup::storage::{damage_warning, read_wal};
 use chronik_node::base::errors;
@@ -132,9 +132,11 @@ fn consequences(image: Option<&MetadataImage>, purpose: SnapshotUse, lost: &[Bro
             );
         }
     }
-    if image.is_some_and(|image| image.level() < TIMELINE_LEVEL) {
-        let _ =
-            writeln!(text, "The feature level rises to {TIMELINE_LEVEL}, which older versions cannot run.");
+    if image.is_some_and(|image| image.level() < MIN_SERVING_LEVEL) {
+        let _ = writeln!(
+            text,
+            "The feature level rises to {MIN_SERVING_LEVEL}, which older versions cannot run."
+        );
     }
     if image.is_none_or(|image| image.topic(TRANSACTION_STATE).is_some()) {
         text += SPLIT;
@@ -162,11 +164,6 @@ fn check(
     let me = config.node_id;
     if lost.contains(&me) {
         return Err(format!("node {me} is this node, so it is not lost"));
-    }
-    if !known_levels(config).contains(TIMELINE_LEVEL) {
-        return Err(format!(
-            "this needs feature level {TIMELINE_LEVEL}: remove the limit on this node's feature level"
-        ));
     }
     let originals =
         image.filter(|_| purpose == SnapshotUse::Clone).into_iter().flat_map(|it| it.brokers().values());

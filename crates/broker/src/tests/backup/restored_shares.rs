@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{RestoreRequest, Role};
 use chronik_archive::search::Search;
 use chronik_backup::restore::shares::ArchivedShares;
 use chronik_history::Consequences;
-use chronik_metadata::{JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, SHARE_GROUP_STATE_ID};
+use chronik_metadata::SHARE_GROUP_STATE_ID;
 use chronik_node::base::caller::Caller;
 use chronik_partition::LivePartition;
 
@@ -58,28 +58,12 @@ async fn a_restored_topic_opens_with_the_state_of_its_share_groups() {
 
     let request =
         RestoreRequest { topic: Some("jobs".into()), new_name: Some("copy".into()), ..Default::default() };
-    let copy = restore(&alone, request.clone()).await;
+    let copy = restore(&alone, request).await;
     let state =
         |group| copy.share_state(group).map(|it| (it.start_offset(), it.lag(0..5), it.discarded().count()));
     assert_eq!(state("working"), Some((Some(2), Some(2), 1)));
     assert_eq!(state("ahead"), Some((Some(5), Some(0), 0)));
     assert_eq!(state("deleted"), None);
 
-    // The first byte is the version of the format. Replicas of earlier releases stop at a version that they do not know.
-    let cluster = node.context.metadata.image().cluster_id().map(str::to_owned);
-    for (level, version) in [(LETTER_IDENTITY_LEVEL, 3), (JOB_QUEUE_LEVEL, 1)] {
-        let other = TestNode::start(|config| {
-            archived_in(dir.path())(config);
-            config.newest_feature_level = Some(level);
-        })
-        .await;
-        let request = RestoreRequest { cluster: cluster.clone(), ..request.clone() };
-        let state = restore(&other, request).await.share_state("working").unwrap();
-        assert_eq!(
-            (state.to_bytes()[0], state.start_offset(), state.discarded().count()),
-            (version, Some(2), 1)
-        );
-        other.stop().await;
-    }
     alone.stop().await;
 }

@@ -223,7 +223,7 @@ async fn records_after_the_mark_are_not_read_until_a_restore_removes_the_mark() 
     append_unvalidated(&partition, Codec::None, now_ms(), 1_000).await;
     let maintenance = &alone.node().maintenance;
     assert_eq!(maintenance.check_age(&partition, 0..1, 2_000).await, Checked::AllOlder);
-    partition.forget_producers(partition.ready_term().unwrap()).await.unwrap();
+    partition.seal(partition.ready_term().unwrap(), || true).await.unwrap();
     assert_eq!(maintenance.check_age(&partition, 0..1, 2_000).await, Checked::NewerAt(0));
     alone.stop().await;
 }

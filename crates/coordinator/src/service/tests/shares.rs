@@ -21,10 +21,6 @@ struct Leaders {
 }
 
 impl SharePartitions for Leaders {
-    fn is_enabled(&self) -> bool {
-        true
-    }
-
     fn change<'a>(
         &'a self,
         _: &'a str,

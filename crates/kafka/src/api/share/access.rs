@@ -18,16 +18,8 @@ const MAX_MEMBER_ID_CHARS: usize = 36;
 /// The coordinator's limit, which also has to hold for clients that fetch without joining.
 const MAX_GROUP_ID_BYTES: usize = 255;
 
-pub(super) fn check_group(
-    node: &impl Backend,
-    rights: &Rights,
-    operation: Operation,
-    group: &str,
-) -> Result<(), Failure> {
-    if !node.has_share_groups() {
-        let message = "share groups become available when all nodes of the cluster are upgraded";
-        Err(Failure::new(ResponseError::UnsupportedVersion, message))
-    } else if !rights.may_group(operation, group) {
+pub(super) fn check_group(rights: &Rights, operation: Operation, group: &str) -> Result<(), Failure> {
+    if !rights.may_group(operation, group) {
         Err(rejection(ResourceType::Group))
     } else if group.len() > MAX_GROUP_ID_BYTES {
         Err(Failure::new(
@@ -39,13 +31,8 @@ pub(super) fn check_group(
     }
 }
 
-pub(super) fn check_member(
-    node: &impl Backend,
-    rights: &Rights,
-    group: &str,
-    member: &str,
-) -> Result<(), Failure> {
-    check_group(node, rights, Operation::Read, group)?;
+pub(super) fn check_member(rights: &Rights, group: &str, member: &str) -> Result<(), Failure> {
+    check_group(rights, Operation::Read, group)?;
     if group.is_empty() || !(1..=MAX_MEMBER_ID_CHARS).contains(&member.chars().count()) {
         let message =
             format!("the request needs a group id, and a member id of 1 to {MAX_MEMBER_ID_CHARS} characters");

@@ -26,19 +26,18 @@ pub(super) fn heartbeat<B: Backend>(
     request: ShareGroupHeartbeatRequest,
 ) -> Pending {
     let mut topics = request.subscribed_topic_names.iter().flatten();
-    let (code, message) =
-        failed(match check_member(&*session.node, rights, &request.group_id, &request.member_id) {
-            Err(failure) => failure,
-            Ok(()) if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) => {
-                rejection(ResourceType::Topic)
-            }
-            Ok(()) => {
-                let count = MemberRequest::of_epoch(request.member_epoch, false, -1)
-                    .counter(&session.stats, &request.group_id);
-                let response = session.node.call_coordinator(client, request);
-                return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
-            }
-        });
+    let (code, message) = failed(match check_member(rights, &request.group_id, &request.member_id) {
+        Err(failure) => failure,
+        Ok(()) if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) => {
+            rejection(ResourceType::Topic)
+        }
+        Ok(()) => {
+            let count = MemberRequest::of_epoch(request.member_epoch, false, -1)
+                .counter(&session.stats, &request.group_id);
+            let response = session.node.call_coordinator(client, request);
+            return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
+        }
+    });
     now(Response::encode(
         envelope,
         &ShareGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message),
@@ -55,7 +54,7 @@ pub(super) fn describe<B: Backend>(
 ) -> Pending {
     let (wants_operations, mut rejected) = (request.include_authorized_operations, Vec::new());
     for group in each_once(std::mem::take(&mut request.group_ids), Clone::clone) {
-        match check_group(&*session.node, &rights, Operation::Describe, &group) {
+        match check_group(&rights, Operation::Describe, &group) {
             Ok(()) => request.group_ids.push(group),
             Err(failure) => rejected.push(undescribed(group, failure)),
         }

@@ -66,13 +66,8 @@ pub(super) fn delete<B: Backend>(
     )
 }
 
-fn check_change(
-    node: &impl Backend,
-    rights: &Rights,
-    operation: Operation,
-    group: &str,
-) -> Result<(), Failure> {
-    check_group(node, rights, operation, group)?;
+fn check_change(rights: &Rights, operation: Operation, group: &str) -> Result<(), Failure> {
+    check_group(rights, operation, group)?;
     if group.is_empty() { Err(ResponseError::InvalidGroupId.into()) } else { Ok(()) }
 }
 
@@ -86,7 +81,7 @@ async fn try_alter(
     by: Identity,
     request: AlterShareGroupOffsetsRequest,
 ) -> Result<Vec<AlteredTopic>, Failure> {
-    check_change(node, rights, Operation::Read, &request.group_id)?;
+    check_change(rights, Operation::Read, &request.group_id)?;
     let highest = request.topics.iter().filter_map(|topic| {
         Some((
             topic.topic_name.as_str(),
@@ -134,7 +129,7 @@ async fn try_delete(
     by: Identity,
     request: DeleteShareGroupOffsetsRequest,
 ) -> Result<Vec<DeletedTopic>, Failure> {
-    check_change(node, rights, Operation::Delete, &request.group_id)?;
+    check_change(rights, Operation::Delete, &request.group_id)?;
     let names = each_once(request.topics.into_iter().map(|topic| topic.topic_name).collect(), Clone::clone);
     confirm_partitions(node, rights, names.iter().map(|name| (name.as_str(), 0)).collect()).await?;
     let ids: Vec<_> = names.iter().map(|name| readable(node, rights, name).map(|topic| topic.id)).collect();

@@ -95,7 +95,7 @@ async fn read(
     group: NamedGroup,
     with_states: bool,
 ) -> Result<Description, Failure> {
-    check_group(node, rights, Operation::Describe, &group.group_id)?;
+    check_group(rights, Operation::Describe, &group.group_id)?;
     let id = group.group_id.to_string();
     let topics = match group.topics {
         Some(topics) => named_topics(node, rights, topics).await?,

@@ -51,14 +51,9 @@ macro_rules! acknowledgements {
     }};
 }
 
-fn member(
-    node: &impl Backend,
-    rights: &Rights,
-    group: Option<&GroupId>,
-    id: Option<&StrBytes>,
-) -> Result<ShareMember, Failure> {
+fn member(rights: &Rights, group: Option<&GroupId>, id: Option<&StrBytes>) -> Result<ShareMember, Failure> {
     let (group, id) = (group.map_or("", |group| group.as_str()), id.map_or("", StrBytes::as_str));
-    check_member(node, rights, group, id).map(|()| ShareMember { group: group.into(), id: id.into() })
+    check_member(rights, group, id).map(|()| ShareMember { group: group.into(), id: id.into() })
 }
 
 pub(super) fn acknowledge<B: Backend>(
@@ -69,7 +64,7 @@ pub(super) fn acknowledge<B: Backend>(
 ) -> Pending {
     let (node, listener) = (Arc::clone(&connection.node), Arc::clone(&connection.listener));
     let epoch = request.base.share_session_epoch;
-    let member = member(&*node, rights, request.base.group_id.as_ref(), request.base.member_id.as_ref());
+    let member = member(rights, request.base.group_id.as_ref(), request.base.member_id.as_ref());
     let session = match member.and_then(|member| node.share_sessions().resume(&member, epoch)) {
         Ok(session) => session,
         Err(failure) => return now(rejected(envelope, &failure)),
@@ -159,7 +154,7 @@ fn update_session<B: Backend>(
     named: &Acknowledgements,
 ) -> Result<Arc<ShareSession>, Failure> {
     let (node, request) = (&*connection.node, &request.base);
-    let member = member(node, rights, request.group_id.as_ref(), request.member_id.as_ref())?;
+    let member = member(rights, request.group_id.as_ref(), request.member_id.as_ref())?;
     let sessions = node.share_sessions();
     let session = match request.share_session_epoch {
         OPEN if named.by_partition.values().any(|batches| !batches.is_empty()) => {

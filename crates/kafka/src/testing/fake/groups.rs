@@ -219,10 +219,6 @@ impl FakeRequest for ShareGroupDescribeRequest {
 }
 
 impl StreamsGroupApi for Node {
-    fn has_streams_groups(&self) -> bool {
-        true
-    }
-
     fn streams_heartbeat(
         &self,
         client: Client,

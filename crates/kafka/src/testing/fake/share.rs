@@ -18,7 +18,6 @@ use crate::{ShareSessions, backend::*};
 
 #[derive(Default)]
 pub(crate) struct Shares {
-    pub(crate) is_disabled: bool,
     /// How long an acquisition takes.
     pub(crate) delay: Duration,
     /// A partition whose leadership no majority confirms.
@@ -113,10 +112,6 @@ impl ShareApi for Node {
 }
 
 impl ShareGroupApi for Node {
-    fn has_share_groups(&self) -> bool {
-        !self.0.shares.lock().is_disabled
-    }
-
     fn share_settings(&self, _: &str) -> ShareSettings {
         ShareSettings::default()
     }

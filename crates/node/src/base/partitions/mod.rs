@@ -21,8 +21,7 @@ use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{
-    AGREED_TIME_LEVEL, BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Replica, TRANSACTION_STATE,
-    Topic, brokers_of,
+    BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Replica, TRANSACTION_STATE, Topic, brokers_of,
 };
 use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
@@ -246,9 +245,6 @@ impl Partitions {
         futures::stream::iter(released)
             .for_each_concurrent(AT_ONCE, |group| self.remove(group, "the leader has all of this lost log"))
             .await;
-        if image.level() >= AGREED_TIME_LEVEL {
-            self.shared.stop_producer_clocks();
-        }
         let mut keeping = FuturesUnordered::new();
         for topic in topics {
             for (index, partition) in (0..).zip(&topic.partitions) {
@@ -440,7 +436,7 @@ mod tests {
     use uuid::Uuid;
 
     use super::*;
-    use chronik_metadata::{Command, MoveRequest, UNDELETE_LEVEL};
+    use chronik_metadata::{Command, MIN_SERVING_LEVEL, MoveRequest};
     use chronik_raft::liveness::Liveness;
     use chronik_raft::transport::{Dialer, Peers};
     use chronik_raft::{Runtimes, Timing};
@@ -501,7 +497,7 @@ mod tests {
     async fn the_replicas_of_a_deleted_topic_stop_and_go_on_with_their_logs_when_it_comes_back() {
         let dir = tempfile::tempdir().unwrap();
         let (partitions, mut image) = (Partitions::new(1, groups(dir.path())), image());
-        image.apply(Command::RaiseLevel { level: UNDELETE_LEVEL }).unwrap();
+        image.apply(Command::RaiseLevel { level: MIN_SERVING_LEVEL }).unwrap();
         partitions.reconcile(&image).await;
         let orders = image.topic("orders").unwrap().clone();
         let held =

@@ -190,9 +190,9 @@ mod tests {
     fn state() -> ShareState {
         let at = |wall_ms| Now { instant: Instant::now(), wall_ms };
         let mut share = SharePartition::new(ShareState::from_batches(LISTED_EARLY, &[]));
-        share.skip(LISTED_EARLY..LISTED, at(LIST - 1));
-        share.policy.allows_list_id = true;
+        // The first discard gives the list its id.
         share.skip(LISTED..UNFINISHED, at(LIST));
+        share.skip(LISTED_EARLY..LISTED, at(LIST - 1));
         share.into_view(0..9, at(LIST)).state
     }
 

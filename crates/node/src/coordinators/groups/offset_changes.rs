@@ -3,9 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::ErrorCode::{
-    ChangedSince, FeatureLevelTooLow, InvalidRequest, NothingCommitted, UnknownGroup,
-};
+use chronik_admin_types::ErrorCode::{ChangedSince, InvalidRequest, NothingCommitted, UnknownGroup};
 use chronik_admin_types::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
 };
@@ -13,7 +11,7 @@ use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
 use chronik_history::exact::{Committed, OffsetsRevision};
 use chronik_history::{Consequences, ExactChange};
-use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, REVISION_LEVEL};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_util::units::count;
 
 use super::bounds::raft_group;
@@ -52,10 +50,10 @@ impl ConsumerGroups {
             let message = format!("group '{group}' and its {offsets} would be deleted{caveat}");
             return Ok(GroupAnswer { group, message });
         }
-        if self.tracks_offsets() && !report.is_share_group {
-            self.revise(&group, OffsetsCall::Delete, caller, consequences).await?;
-        } else {
+        if report.is_share_group {
             self.change_group(&group, GroupQuery::Delete(group.clone()), caller).await?;
+        } else {
+            self.revise(&group, OffsetsCall::Delete, caller, consequences).await?;
         }
         Ok(GroupAnswer { message: format!("group '{group}' and its {offsets} were deleted{caveat}"), group })
     }
@@ -96,12 +94,12 @@ impl ConsumerGroups {
         self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
         // The coordinator may have just been elected.
         self.find_group(group, UNTIL_READY).await?;
-        if self.tracks_offsets() && !is_share_group {
+        if !is_share_group {
             return self.revise(group, OffsetsCall::Set(offsets), caller, consequences).await;
         }
         let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
-        let query = if is_share_group { GroupQuery::SetStartOffsets } else { GroupQuery::SetOffsets };
-        self.change_group(group, query(group.to_owned(), offsets.collect()), caller).await.map(drop)
+        let query = GroupQuery::SetStartOffsets(group.to_owned(), offsets.collect());
+        self.change_group(group, query, caller).await.map(drop)
     }
 
     pub async fn copy_offsets(
@@ -159,17 +157,6 @@ impl ConsumerGroups {
         topics: Option<Vec<String>>,
         caller: &Caller,
     ) -> Result<(Vec<Offset>, Option<u64>), ServiceError> {
-        if !self.tracks_offsets() {
-            let detail = format!(
-                "copying offsets needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
-                image.level()
-            );
-            return Err(conflict(
-                FeatureLevelTooLow,
-                detail,
-                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
-            ));
-        }
         let (mut report, mut finished) = (self.group_report(source, caller).await?, None);
         let mut offsets = if report.is_share_group {
             finished = Some(self.add_start_offsets(&mut report, topics.as_deref()).await?);
@@ -210,17 +197,6 @@ impl ConsumerGroups {
             revision.topics.iter().find(|it| image.topic(&it.topic).is_none_or(|t| t.id != it.id))
         {
             return Err(topic_replaced(&image, &gone.topic));
-        }
-        if !self.tracks_offsets() {
-            let detail = format!(
-                "undo needs feature level {REVISION_LEVEL}, and the cluster is at level {}",
-                image.level()
-            );
-            return Err(conflict(
-                FeatureLevelTooLow,
-                detail,
-                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
-            ));
         }
         self.find_group(group, UNTIL_READY).await?;
         let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
@@ -295,11 +271,6 @@ impl ConsumerGroups {
             .into_iter()
             .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))
             .collect()
-    }
-
-    /// Whether every coordinator understands [`OffsetsCall`].
-    fn tracks_offsets(&self) -> bool {
-        self.context.metadata.image().level() >= REVISION_LEVEL
     }
 
     /// Changes offsets, and reports the replaced ones to the audit log.

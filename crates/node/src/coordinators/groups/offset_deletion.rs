@@ -1,9 +1,8 @@
 //! Deletes the committed offsets of a group in one topic for an operator, under the rules of Kafka's `OffsetDelete`.
 
-use chronik_admin_types::ErrorCode::{FeatureLevelTooLow, GroupSubscribed, NothingCommitted};
+use chronik_admin_types::ErrorCode::{GroupSubscribed, NothingCommitted};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
 use chronik_history::{Consequences, ExactChange};
-use chronik_metadata::OFFSET_DELETION_LEVEL;
 
 use super::ConsumerGroups;
 use super::offsets::unread;
@@ -22,17 +21,6 @@ impl ConsumerGroups {
     ) -> Result<DeletedOffsets, ServiceError> {
         let report = self.group_report(&group, caller).await?;
         let (image, name) = (self.context.metadata.image(), shortened(&group));
-        if image.level() < OFFSET_DELETION_LEVEL {
-            let detail = format!(
-                "deleting offsets needs feature level {OFFSET_DELETION_LEVEL}, and the cluster is at level {}",
-                image.level()
-            );
-            return Err(conflict(
-                FeatureLevelTooLow,
-                detail,
-                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
-            ));
-        }
         if report.is_share_group {
             let detail = format!("group '{name}' is a share group, which has no committed offsets");
             return Err(conflict(NothingCommitted, detail, "use kafka-share-groups --delete-offsets"));

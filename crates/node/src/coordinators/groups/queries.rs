@@ -32,9 +32,9 @@ pub enum GroupQuery {
     ListIn(Vec<GroupId>),
     /// One group that the node coordinates.
     Describe(String),
-    /// Set offsets of a group: topic, partition, offset.
+    /// Set offsets of a group: topic, partition, offset. Only version 2.6 sends it.
     SetOffsets(String, Vec<(String, i32, i64)>),
-    /// Like `SetOffsets`, with a metadata string for each offset.
+    /// Set offsets of a group: topic, partition, offset, metadata.
     RestoreOffsets(String, Vec<(String, i32, i64, String)>),
     /// Read or change the offsets of a group.
     Offsets(String, OffsetsCall),
@@ -56,7 +56,7 @@ pub enum GroupQuery {
     Readers(Vec<GroupId>, Vec<Position>),
     /// Read or change share groups in the partitions that the node leads.
     Share(Vec<ShareTask>),
-    /// Like `SetOffsets`, for the start offsets of a share group.
+    /// Set the start offsets of a share group: topic, partition, offset.
     SetStartOffsets(String, Vec<(String, i32, i64)>),
     /// The node's connections of consumers.
     Consumers(ConsumerSelection),

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use chronik_cluster::calls::Timeouts;
-use chronik_metadata::{CONSUMER_OFFSETS, OFFSET_RECORD_LEVEL};
+use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_util::retry::{Backoff, retry};
 use tokio::time::Instant;
 use tracing::warn;
@@ -45,12 +45,7 @@ impl ConsumerGroups {
         if offsets.is_empty() {
             return Ok(true);
         }
-        let query = if self.context.metadata.image().level() >= OFFSET_RECORD_LEVEL {
-            GroupQuery::RestoreOffsets(group.to_owned(), offsets)
-        } else {
-            let plain = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
-            GroupQuery::SetOffsets(group.to_owned(), plain.collect())
-        };
+        let query = GroupQuery::RestoreOffsets(group.to_owned(), offsets);
         match self.query_coordinator(group, query, Timeouts::ONCE).await? {
             GroupReply::Refused(code) if from_code(code).is_retriable() => Err(no_coordinator()),
             reply => Ok(matches!(reply, GroupReply::Changed)),

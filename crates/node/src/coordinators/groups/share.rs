@@ -16,16 +16,11 @@ use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::Partition;
 use chronik_coordinator::share::StateChange;
 use chronik_kafka::backend::Identity;
-use chronik_metadata::SHARE_GROUPS_LEVEL;
 
 /// The leaders of all partitions, as the coordinator needs them.
 pub(super) struct PartitionLeaders(pub(super) Arc<Context>);
 
 impl chronik_coordinator::SharePartitions for PartitionLeaders {
-    fn is_enabled(&self) -> bool {
-        self.0.metadata.image().level() >= SHARE_GROUPS_LEVEL
-    }
-
     fn change<'a>(
         &'a self,
         group: &'a str,

@@ -16,7 +16,6 @@ use chronik_admin_types::v1::RecordBytes;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Refusal, ShareState};
-use chronik_metadata::SHARE_GROUPS_LEVEL;
 use chronik_partition::{LivePartition, ShareError};
 use chronik_raft::GroupId;
 
@@ -163,8 +162,7 @@ impl SharePartitions {
         exported: &AtomicUsize,
     ) -> Result<Outcome, ShareError> {
         let image = self.context.metadata.image();
-        let partition = self.context.partitions.get(id).filter(|_| image.level() >= SHARE_GROUPS_LEVEL);
-        let partition = partition.ok_or(ShareError::NotLeader)?;
+        let partition = self.context.partitions.get(id).ok_or(ShareError::NotLeader)?;
         let is_restoring = image.partition(id).is_none_or(|(_, _, assigned)| assigned.restoring.is_some());
         let (mut is_applied, exported) = (true, matches!(operation, Operation::Export).then_some(exported));
         match operation {

@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_cluster::calls::Timeouts;
-use chronik_metadata::LETTER_IDENTITY_LEVEL;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
@@ -91,16 +90,13 @@ impl SharePartitions {
         self.run(group, operations.collect()).await.into_iter().map(|result| Ok(result?.offsets)).collect()
     }
 
-    /// Like [`Self::describe`], with the encoded states. They are absent below their feature level, and where a leader's
-    /// reply is full.
+    /// Like [`Self::describe`], with the encoded states. They are absent where a leader's reply is full.
     pub async fn export(
         &self,
         group: &str,
         partitions: &[TopicPartition],
     ) -> Vec<Result<(ShareOffsets, Option<Bytes>), ResponseError>> {
-        let can_export = self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL;
-        let operation = if can_export { Operation::Export } else { Operation::Describe };
-        let operations = partitions.iter().map(|partition| (*partition, operation.clone()));
+        let operations = partitions.iter().map(|partition| (*partition, Operation::Export));
         let exported = |outcome: Outcome| (outcome.offsets, outcome.state.map(|state| Bytes::from(state.0)));
         self.run(group, operations.collect()).await.into_iter().map(|result| result.map(exported)).collect()
     }

@@ -18,7 +18,7 @@ use crate::data::topics::Topics;
 use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
 use chronik_coordinator::transactions::{Cluster, Partitions};
 use chronik_log::NewMarker;
-use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage, TRANSACTION_LEVEL};
+use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_partition::AppendError;
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
@@ -51,10 +51,6 @@ pub struct Markers {
 
 impl Cluster for Markers {
     async fn unused_producer_id(&self) -> Result<i64, ResponseError> {
-        // No transactional id comes to be, even for a client that has not asked for its coordinator.
-        if self.context.metadata.image().level() < TRANSACTION_LEVEL {
-            return Err(ResponseError::CoordinatorNotAvailable);
-        }
         Ok(self.topics.next_producer_id().await?.id)
     }
 

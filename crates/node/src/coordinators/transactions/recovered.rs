@@ -26,7 +26,7 @@ use chronik_coordinator::transactions::lookup::{InDoubt, Lookup, Verdict};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Transaction};
 use chronik_coordinator::{Logged, StateLog};
 use chronik_log::{NewMarker, Outcome};
-use chronik_metadata::{Command, SAFEGUARD_LEVEL, TIMELINE_LEVEL, TRANSACTION_STATE, UnknownOutcome};
+use chronik_metadata::{Command, SAFEGUARD_LEVEL, TRANSACTION_STATE, UnknownOutcome};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
@@ -199,11 +199,10 @@ impl Transactions {
         if partitions.is_empty() || image.topic(TRANSACTION_STATE).is_none() {
             return Vec::new();
         }
-        let (all, resolvable) =
-            (Inquiry::default(), if image.level() >= TIMELINE_LEVEL { doubts } else { &[] });
+        let all = Inquiry::default();
         let (unfinished, (verdicts, _), committers) = tokio::join!(
             self.unfinished_within(PREVIEW_TIMEOUTS, &all),
-            self.outcomes(resolvable, PREVIEW_TIMEOUTS),
+            self.outcomes(doubts, PREVIEW_TIMEOUTS),
             self.committers(partitions, PREVIEW_TIMEOUTS)
         );
         let (mut aborted, mut incomplete) = (Vec::new(), Vec::new());
@@ -230,7 +229,7 @@ impl Transactions {
         incomplete.extend(committers.into_iter().flatten());
         let examples =
             listed(incomplete).map(|names| format!(", such as those of {names}")).unwrap_or_default();
-        let consequence = if resolvable.is_empty() {
+        let consequence = if doubts.is_empty() {
             "restart their producers first, or their next commits include these records"
         } else {
             "they are aborted there unless their coordinator's log shows a commit"
@@ -240,7 +239,7 @@ impl Transactions {
             listed(aborted).map(|names| format!("the recovery aborts the open transactions of {names}")),
             listed(unknown)
                 .map(|names| format!("the outcome of the transactions of {names} is unknown; {consequence}")),
-            (image.level() >= TIMELINE_LEVEL).then(|| ADVICE.to_owned()),
+            Some(ADVICE.to_owned()),
         ];
         warnings.into_iter().flatten().collect()
     }

@@ -162,11 +162,10 @@ impl<'a> Rules<'a> {
         };
         let who = Who { principal: &by.principal, host: &by.host };
         match self.missing_right(&who, new, sources.iter().map(String::as_str)) {
-            None if self.image.has_dead_letter_owners() => {
+            None => {
                 changes.insert(OWNER_PRINCIPAL.to_owned(), Some(who.principal.to_owned()));
                 changes.insert(OWNER_HOST.to_owned(), Some(who.host.to_owned()));
             }
-            None => {}
             Some(_) if new.is_within(before) => {
                 // Another client may have changed these values since this node saw them.
                 changes.remove(DEAD_LETTER_TOPIC.name);

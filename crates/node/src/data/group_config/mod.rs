@@ -14,7 +14,7 @@ use chronik_kafka::backend::{
     ConfigEntry, ConfigKind, ConfigSource, Failure, ShareOffsetReset, ShareSettings,
 };
 use chronik_log::share::{RetryBackoff, SharePolicy};
-use chronik_metadata::{JOB_QUEUE_LEVEL, LETTER_IDENTITY_LEVEL, MetadataImage};
+use chronik_metadata::MetadataImage;
 use chronik_partition::AutoOffset;
 use chronik_util::now_ms;
 use kafka_protocol::error::ResponseError;
@@ -80,8 +80,6 @@ pub fn share_settings(config: &NodeConfig, image: &MetadataImage, group: &str) -
         retry_backoff: millis(&RETRY_BACKOFF),
         max_retry_backoff: millis(&MAX_RETRY_BACKOFF),
         transfer_timeout: millis(&TRANSFER_TIMEOUT),
-        allows_long_list: image.level() >= JOB_QUEUE_LEVEL,
-        allows_list_id: image.level() >= LETTER_IDENTITY_LEVEL,
     }
 }
 
@@ -95,8 +93,6 @@ pub fn share_policy(settings: &ShareSettings) -> SharePolicy {
         has_dead_letters: settings.dead_letter_topic.is_some(),
         retry_backoff: RetryBackoff { initial: settings.retry_backoff, max: settings.max_retry_backoff },
         transfer_timeout: settings.transfer_timeout,
-        allows_long_list: settings.allows_long_list,
-        allows_list_id: settings.allows_list_id,
     }
 }
 

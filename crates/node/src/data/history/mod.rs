@@ -26,7 +26,7 @@ use crate::data::records::Records;
 use chronik_cluster::now_ms;
 use chronik_history::{Deletions, Entry, Recorder, entry};
 use chronik_kafka::backend::Failure;
-use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, HISTORY_LEVEL, MetadataImage, Topic};
+use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, MetadataImage, Topic};
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::views::METADATA_NAME;
 
@@ -177,11 +177,11 @@ impl History {
         Some(self.history_topic()?.partitions.first()?.group)
     }
 
-    /// Creates the topic if this node is the metadata leader and all nodes are new enough to know what the topic is for.
+    /// Creates the topic if this node is the metadata leader.
     async fn create_history(&self) {
         let (metadata, wanted) = (&self.context.metadata, self.context.live_config.get().replication_factor);
         let image = metadata.image();
-        if metadata.leader() != Some(self.context.id()) || image.level() < HISTORY_LEVEL {
+        if metadata.leader() != Some(self.context.id()) {
             return;
         }
         let unavailable = self.context.unavailable();

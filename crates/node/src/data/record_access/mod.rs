@@ -22,7 +22,7 @@ use crate::data::records::Records;
 use crate::data::topics::{Topics, is_readable};
 use chronik_admin_types::ErrorCode::{PartitionUnavailable, TopicReplaced};
 use chronik_kafka::RecentUses;
-use chronik_metadata::{BrokerId, MetadataImage, RECORD_ACCESS_LEVEL, Topic, is_internal};
+use chronik_metadata::{BrokerId, MetadataImage, Topic, is_internal};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
@@ -61,20 +61,6 @@ impl RecordAccess {
             Some(leader) => Err(format!("its leader, node {leader}, is not reachable")),
             None => Err("it has no leader".into()),
         }
-    }
-
-    /// Like [`Self::leader`], for the calls that earlier versions lack.
-    fn leader_for_reads(&self, group: GroupId) -> Result<BrokerId, String> {
-        let leader = self.leader(group)?;
-        let image = self.context.metadata.image();
-        let is_older =
-            image.brokers().get(&leader).is_some_and(|node| node.levels.newest < RECORD_ACCESS_LEVEL);
-        if is_older && leader != self.context.id() {
-            return Err(format!(
-                "its leader, node {leader}, must be upgraded before records can be read from it"
-            ));
-        }
-        Ok(leader)
     }
 
     /// Returns this node's replica if it is the confirmed leader, and so knows the high watermark.

@@ -71,8 +71,7 @@ impl RecordAccess {
                 Ok(Ok(found)) => offsets.partitions.push(found),
                 Ok(Err(missing)) => offsets.unavailable.push(missing),
                 Err(error) => {
-                    let reason =
-                        self.leader_for_reads(groups[&partition]).err().unwrap_or_else(|| error.to_string());
+                    let reason = self.leader(groups[&partition]).err().unwrap_or_else(|| error.to_string());
                     offsets.unavailable.push(UnavailablePartition { partition, reason });
                 }
             }

@@ -107,7 +107,7 @@ impl RecordAccess {
         &self,
         call: ReadCall,
     ) -> Result<Page, String> {
-        let leader = self.leader_for_reads(call.group)?;
+        let leader = self.leader(call.group)?;
         // The reply to a call is JSON, which a local read does not need.
         if leader == self.context.id() {
             return self.read_here(call).await.map(Page::from);

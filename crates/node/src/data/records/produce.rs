@@ -24,7 +24,7 @@ use chronik_kafka::backend::{
     Appended, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
 };
 use chronik_log::{Author, BatchHeader, Codec, Compression, Limits, Rules, Sequenced};
-use chronik_metadata::{LETTER_IDENTITY_LEVEL, Topic, incoming, max_message_bytes, min_insync_replicas};
+use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
 use chronik_partition::{AppendError, LivePartition};
 use chronik_raft::GroupId;
 use chronik_util::clock::system_ms;
@@ -320,8 +320,7 @@ impl Records {
     fn rules(&self, topic: &Topic) -> Rules {
         let defaults = self.context.topic_defaults();
         let (incoming, now_ms) = (incoming(topic, &defaults), now_ms());
-        let marks = accepts_letters(topic) && self.context.metadata.image().level() >= LETTER_IDENTITY_LEVEL;
-        let author = if marks { Author::Client } else { Author::Unknown };
+        let author = if accepts_letters(topic) { Author::Client } else { Author::Unknown };
         let compression = incoming.compression.and_then(|(name, level)| {
             let codec = Codec::from_name(&name)?;
             Some(Compression { codec, level })

@@ -12,8 +12,7 @@ use chronik_cluster::ProposalError;
 use chronik_coordinator::partition_for;
 use chronik_kafka::backend::{BrokerInfo, Coordinated, Failure};
 use chronik_metadata::{
-    BrokerId, CONSUMER_OFFSETS, MetadataError, Partition, TRANSACTION_LEVEL, TRANSACTION_STATE, Topic,
-    brokers_of,
+    BrokerId, CONSUMER_OFFSETS, MetadataError, Partition, TRANSACTION_STATE, Topic, brokers_of,
 };
 
 impl Topics {
@@ -42,15 +41,7 @@ impl Topics {
         let unavailable = |why: &str| Err(Failure::new(ResponseError::CoordinatorNotAvailable, why));
         let name = match kind {
             Coordinated::Group => CONSUMER_OFFSETS,
-            Coordinated::Transaction if self.context.metadata.image().level() >= TRANSACTION_LEVEL => {
-                TRANSACTION_STATE
-            }
-            Coordinated::Transaction => {
-                return vec![
-                    unavailable("transactions are available once all nodes are upgraded");
-                    keys.len()
-                ];
-            }
+            Coordinated::Transaction => TRANSACTION_STATE,
         };
         let topic = match self.ensure_state_topic(name).await {
             Ok(topic) => topic,

@@ -34,7 +34,7 @@ use chronik_history::Consequences;
 use chronik_kafka::LogRateLimiter;
 use chronik_metadata::{
     Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
-    Topic, UNDELETE_LEVEL, check_compaction_lags, is_internal, tidy,
+    Topic, check_compaction_lags, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 pub use view::{is_readable, reassignment};
@@ -232,8 +232,7 @@ impl Topics {
     ) -> Result<(), ProposalError> {
         check_deletion(topic)?;
         let (id, now_ms) = (topic.id, now_ms());
-        let is_known = self.context.metadata.image().level() >= UNDELETE_LEVEL;
-        let is_kept = is_known && !for_good && self.context.config.upkeep.undelete_within.is_some();
+        let is_kept = !for_good && self.context.config.upkeep.undelete_within.is_some();
         let command =
             if is_kept { Command::SetTopicAside { id, now_ms } } else { Command::DeleteTopic { id } };
         self.context.metadata.propose(command, timeout).await?;

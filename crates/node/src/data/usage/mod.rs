@@ -13,7 +13,7 @@ use std::time::Duration;
 use chronik_cluster::checksummed;
 use chronik_history::usage::{ClientUse, Inventory, UsageKind, UsageLedger};
 use chronik_kafka::{ClientLogin, LoginSecret, RecentUses, Use};
-use chronik_metadata::{Broker, FIRST_KEY, MetadataImage, USAGE_LEVEL};
+use chronik_metadata::{Broker, FIRST_KEY, MetadataImage};
 use chronik_util::{blocking, now_ms};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio::time::{Instant, sleep};
@@ -188,7 +188,6 @@ fn inventory(image: &MetadataImage, is_current: bool) -> Inventory {
             (UsageKind::Key, ids(UsageKind::Key).collect()),
         ]),
         directories: image.brokers().values().map(directory).collect(),
-        admits_old_nodes: image.level() < USAGE_LEVEL,
         is_current,
     }
 }

@@ -113,7 +113,6 @@ impl TopicChanges {
                 changes,
                 unavailable: self.context.unavailable(),
             },
-            // Older nodes know this command as well.
             None => Command::AlterTopicConfig { topic: before.id, changes },
         };
         let hazards = self.context.classify(&command, consequences).remove(&before.id).unwrap_or_default();

@@ -11,8 +11,8 @@ use chronik_cluster::now_ms;
 use chronik_cluster::reports::Reports;
 use chronik_cluster::view::{Condition, describe_load_change, view};
 use chronik_metadata::{
-    BrokerId, Command, MetadataError, MetadataImage, Operation, OperationKind, OperationState,
-    PROGRESS_LEVEL, Progress, brokers_of,
+    BrokerId, Command, MetadataError, MetadataImage, Operation, OperationKind, OperationState, Progress,
+    brokers_of,
 };
 use chronik_node::base::errors::{ServiceError, unknown};
 use chronik_planner::{Goal, Plan};
@@ -46,15 +46,14 @@ impl Placement {
     }
 
     /// The progress of a running operation according to `image`, as the metadata is to store it. `None` if the operation does not
-    /// run, or the cluster's feature level does not allow that. This node remembers the progress in any case.
+    /// run.
     pub(crate) async fn progress(&self, image: &MetadataImage, id: u64) -> Option<Progress> {
         let operation = image.operation(id).filter(|operation| operation.is_running())?;
         let reports = self.reports(image).await;
         let plan = self.plan_of(image, operation, &reports);
         let OperationView { percent, partitions_total, partitions_done, bytes_total, bytes_done, .. } =
             self.running_view(image, operation, &plan, &reports);
-        let progress = Progress { percent, partitions_total, partitions_done, bytes_total, bytes_done };
-        (image.level() >= PROGRESS_LEVEL).then_some(progress)
+        Some(Progress { percent, partitions_total, partitions_done, bytes_total, bytes_done })
     }
 
     /// The moves that a running operation has yet to begin.

@@ -128,7 +128,7 @@ fn of_some_nothing_is_left() {
 #[test]
 fn the_log_that_a_renewed_node_has_kept_is_taken_if_it_is_the_newest() {
     let mut image = cluster(&[&[1, 2]]);
-    image.apply(Command::RaiseLevel { level: chronik_metadata::RENEWAL_LEVEL }).unwrap();
+    image.apply(Command::RaiseLevel { level: chronik_metadata::MIN_SERVING_LEVEL }).unwrap();
     let (directory_id, renewal) = (Uuid::from_u128(2), chronik_metadata::Renewal::All);
     image.apply(Command::RenewBroker { id: 2, directory_id, replaces: 1, renewal }).unwrap();
     let intact = Log { voters: vec![vec![replica(1), replica(2)]], ..log(1, (4, 10), LogCondition::Whole) };

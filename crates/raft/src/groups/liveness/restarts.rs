@@ -1,7 +1,7 @@
 //! The part of the driver that keeps a planned restart from looking like a failure.
 //!
 //! A node announces its stop in its gossip. Its peers then give it no leaderships, and report its departure as a stop
-//! and not as a failure. Nodes up to 2.5 ignore the announcement. After its start, the node waits for its peers'
+//! and not as a failure.  After its start, the node waits for its peers'
 //! first gossip, so that it does not report their partitions as leaderless.
 //!
 //! Must never: let a start or a stop wait long for a peer.

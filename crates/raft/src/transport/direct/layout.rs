@@ -6,9 +6,9 @@
 //! | Head | For each envelope: its length-delimited Protobuf with empty payloads, then their sizes as varints |
 //! | Payloads | Their bytes, in the same order |
 //!
-//! The first byte of a prefix is 0. If both sides have announced pieces, two other [`Header`]s can take its place.
+//! The first byte of a prefix is 0. Two other [`Header`]s can take its place.
 //!
-//! If both have announced checksums, each prefix and header is followed by its CRC32C, so that no reader waits for the
+//! Each prefix and header is followed by its CRC32C, so that no reader waits for the
 //! bytes of a corrupt size. The first payload of a frame with messages is then the CRC32C of the head and the other
 //! payloads. It leaves out the bodies of entries with a checksum of their own, which their replica verifies.
 //!
@@ -27,7 +27,9 @@ use crate::wire::envelope::Body;
 use crate::wire::{Envelope, Frame};
 
 pub const PREFIX_BYTES: usize = 8;
-pub const CHECKSUM_BYTES: usize = 4;
+const CHECKSUM_BYTES: usize = 4;
+/// The size of a prefix or another header on the stream.
+pub const HEADER_BYTES: usize = PREFIX_BYTES + CHECKSUM_BYTES;
 /// These two limits bound the memory of a decoded head, in which two bytes can become a whole struct.
 pub const MAX_HEAD_BYTES: usize = 8 * 1024 * 1024;
 pub const MAX_ENVELOPES: usize = 65_536;
@@ -35,36 +37,17 @@ pub const MAX_ENVELOPES: usize = 65_536;
 const PIECE: u8 = 1;
 const RECEIPT: u8 = 2;
 
-/// What both sides of a stream know. Each format includes the one before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Format {
-    WholeFrames,
-    Pieces,
-    Checksums,
+/// Fills [`HEADER_BYTES`] bytes.
+fn write_header(header: [u8; PREFIX_BYTES], mut out: &mut [u8]) {
+    out.put_slice(&header);
+    out.put_u32(crc32c(&header));
 }
 
-impl Format {
-    /// The size of a prefix or another header on the stream.
-    pub fn header_bytes(self) -> usize {
-        PREFIX_BYTES + if self == Self::Checksums { CHECKSUM_BYTES } else { 0 }
-    }
-
-    /// Fills [`Self::header_bytes`] bytes.
-    fn write_header(self, header: [u8; PREFIX_BYTES], mut out: &mut [u8]) {
-        out.put_slice(&header);
-        if self == Self::Checksums {
-            out.put_u32(crc32c(&header));
-        }
-    }
-
-    /// Returns the header in [`Self::header_bytes`] bytes.
-    pub fn verify_header(self, bytes: &[u8]) -> io::Result<[u8; PREFIX_BYTES]> {
-        match bytes.split_first_chunk::<PREFIX_BYTES>() {
-            Some((header, rest)) if self < Self::Checksums || rest == crc32c(header).to_be_bytes() => {
-                Ok(*header)
-            }
-            _ => Err(invalid("the header of a frame does not match its checksum")),
-        }
+/// Returns the header without its checksum.
+pub fn verify_header(bytes: &[u8; HEADER_BYTES]) -> io::Result<[u8; PREFIX_BYTES]> {
+    match bytes.split_first_chunk::<PREFIX_BYTES>() {
+        Some((header, checksum)) if checksum == crc32c(header).to_be_bytes() => Ok(*header),
+        _ => Err(invalid("the header of a frame does not match its checksum")),
     }
 }
 
@@ -89,7 +72,7 @@ impl Header {
         }
     }
 
-    pub fn encode(self, format: Format) -> Bytes {
+    pub fn encode(self) -> Bytes {
         let fields = |kind: u8, lane: u8, number: u32| {
             (u64::from(kind) << 56 | u64::from(lane) << 48 | u64::from(number)).to_be_bytes()
         };
@@ -98,8 +81,8 @@ impl Header {
             Self::Piece(lane, bytes) => fields(PIECE, lane as u8, bytes as u32),
             Self::Receipt(pieces) => fields(RECEIPT, 0, pieces),
         };
-        let mut bytes = vec![0; format.header_bytes()];
-        format.write_header(header, &mut bytes);
+        let mut bytes = vec![0; HEADER_BYTES];
+        write_header(header, &mut bytes);
         bytes.into()
     }
 }
@@ -138,10 +121,10 @@ impl Prefix {
 }
 
 /// Returns the buffers to write. None of them is empty.
-pub fn encode(frame: Frame, format: Format) -> io::Result<Vec<Bytes>> {
+pub fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
     const USUAL_ENVELOPE_BYTES: usize = 96;
-    let (start, mut checksum) = (format.header_bytes(), 0);
-    let has_checksum = format == Format::Checksums && !frame.envelopes.is_empty();
+    let (start, mut checksum) = (HEADER_BYTES, 0);
+    let has_checksum = !frame.envelopes.is_empty();
     let mut head = Vec::with_capacity(start + USUAL_ENVELOPE_BYTES * frame.envelopes.len());
     head.resize(start, 0);
     let mut buffers = Vec::with_capacity(1 + frame.envelopes.len());
@@ -165,17 +148,17 @@ pub fn encode(frame: Frame, format: Format) -> io::Result<Vec<Bytes>> {
         head.put_u32(crc32c_append(checksum, &head[start..]));
         payload_bytes += CHECKSUM_BYTES;
     }
-    format.write_header(Prefix::new(head_bytes, payload_bytes)?.encode(), &mut head);
+    write_header(Prefix::new(head_bytes, payload_bytes)?.encode(), &mut head);
     buffers[0] = head.into();
     buffers.retain(|buffer| !buffer.is_empty());
     Ok(buffers)
 }
 
 /// Decodes the bytes after a prefix. The payloads are slices of them.
-pub fn decode(prefix: Prefix, mut bytes: Bytes, format: Format) -> io::Result<Frame> {
+pub fn decode(prefix: Prefix, mut bytes: Bytes) -> io::Result<Frame> {
     let whole_head = split(&mut bytes, prefix.head)?;
     // A lane whose messages were discarded sends a frame without messages, which has no checksum.
-    let has_checksum = format == Format::Checksums && prefix.frame_bytes() > 0;
+    let has_checksum = prefix.frame_bytes() > 0;
     let expected = if has_checksum { Some(split(&mut bytes, CHECKSUM_BYTES)?.get_u32()) } else { None };
     let (mut head, mut envelopes, mut checksum) = (&whole_head[..], Vec::new(), 0);
     while !head.is_empty() {

@@ -27,7 +27,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior};
 use tonic::Status;
 use tracing::warn;
 
-use super::layout::{self, CHECKSUM_BYTES, Format, Header, PREFIX_BYTES, Prefix};
+use super::layout::{self, HEADER_BYTES, Header, PREFIX_BYTES, Prefix};
 use super::window::Window;
 use crate::codec::invalid;
 use crate::transport::Lane;
@@ -70,18 +70,18 @@ impl Feedback {
 }
 
 /// Splits a stream after its handshake. The halves share a lock, so one task should drive both.
-pub fn split(stream: PeerStream, peer: i32, format: Format) -> (Writer, Frames) {
+pub fn split(stream: PeerStream, peer: i32) -> (Writer, Frames) {
     let (read, write) = tokio::io::split(stream);
     let stream = BufReader::with_capacity(READ_BUFFER_BYTES, read);
     let feedback = Arc::new(Feedback::default());
     let (turn, partial) = Default::default();
-    let reader = Reader { stream, format, ticks: ticks(), turn, partial, feedback: feedback.clone() };
+    let reader = Reader { stream, ticks: ticks(), turn, partial, feedback: feedback.clone() };
     let frames = futures::stream::try_unfold(reader, |mut reader| async move {
         let frame = reader.read().await?;
         Ok(Some((frame, reader)))
     });
     let (turn, unsent) = Default::default();
-    (Writer { stream: write, peer, format, ticks: ticks(), turn, unsent, feedback }, frames.boxed())
+    (Writer { stream: write, peer, ticks: ticks(), turn, unsent, feedback }, frames.boxed())
 }
 
 fn ticks() -> Interval {
@@ -107,7 +107,6 @@ impl Turn {
 
 struct Reader {
     stream: BufReader<ReadHalf<PeerStream>>,
-    format: Format,
     ticks: Interval,
     turn: Turn,
     /// The incomplete frame of each lane.
@@ -130,15 +129,15 @@ impl Reader {
                 Header::Receipt(pieces) => return self.acknowledge(pieces).map(|()| Frame::default()),
             };
             if let Some((prefix, bytes)) = frame {
-                return layout::decode(prefix, buffers::share(bytes), self.format);
+                return layout::decode(prefix, buffers::share(bytes));
             }
         }
     }
 
     async fn read_prefix(&mut self) -> io::Result<[u8; PREFIX_BYTES]> {
-        let bytes = &mut [0; PREFIX_BYTES + CHECKSUM_BYTES][..self.format.header_bytes()];
-        self.fill(&mut *bytes).await?;
-        self.format.verify_header(bytes)
+        let mut bytes = [0; HEADER_BYTES];
+        self.fill(&mut bytes[..]).await?;
+        layout::verify_header(&bytes)
     }
 
     /// Returns the frame that the piece completes.
@@ -146,9 +145,7 @@ impl Reader {
         let (prefix, mut bytes) = if let Some(partial) = self.partial[lane as usize].take() {
             partial
         } else {
-            size = size
-                .checked_sub(self.format.header_bytes())
-                .ok_or_else(|| invalid("a first piece lacks its prefix"))?;
+            size = size.checked_sub(HEADER_BYTES).ok_or_else(|| invalid("a first piece lacks its prefix"))?;
             (Prefix::decode(self.read_prefix().await?)?, Vec::new())
         };
         self.extend(prefix, &mut bytes, size).await?;
@@ -215,7 +212,6 @@ impl Reader {
 pub struct Writer {
     stream: WriteHalf<PeerStream>,
     peer: i32,
-    format: Format,
     ticks: Interval,
     turn: Turn,
     /// The rest of each lane's frame, and its size.
@@ -256,7 +252,7 @@ impl Writer {
             biased;
             next = next => return Ok(Some(next)),
             () = self.feedback.changed.notified() => Vec::new(),
-            _ = self.ticks.tick() => layout::encode(Frame::default(), self.format)?,
+            _ = self.ticks.tick() => layout::encode(Frame::default())?,
         };
         self.write_all(buffers).await.map(|()| None)
     }
@@ -267,14 +263,14 @@ impl Writer {
         let (unsent, left) = &mut self.unsent[lane as usize];
         if let Some(frame) = new {
             let log = |error: &io::Error| warn!(peer = self.peer, "closing the bulk stream: {error}");
-            *unsent = layout::encode(frame, self.format).inspect_err(log)?.into();
+            *unsent = layout::encode(frame).inspect_err(log)?.into();
             *left = unsent.iter().map(Bytes::len).sum();
         }
-        let (buffers, size) = if lane == Lane::Small || self.format < Format::Pieces {
+        let (buffers, size) = if lane == Lane::Small {
             (std::mem::take(unsent).into(), *left)
         } else {
             let size = self.feedback.window.lock().send(*left, Instant::now());
-            (take_piece(lane, unsent, size, self.format), size)
+            (take_piece(lane, unsent, size), size)
         };
         *left -= size;
         let is_complete = *left == 0;
@@ -285,8 +281,8 @@ impl Writer {
 
     /// Writes the receipt that is due, and then the buffers.
     async fn write_all(&mut self, buffers: Vec<Bytes>) -> io::Result<()> {
-        let receipt = self.feedback.receipt.lock().take().filter(|_| self.format >= Format::Pieces);
-        let receipt = receipt.map(|pieces| Header::Receipt(pieces).encode(self.format));
+        let receipt = self.feedback.receipt.lock().take();
+        let receipt = receipt.map(|pieces| Header::Receipt(pieces).encode());
         let mut slices: Vec<_> = receipt.iter().chain(&buffers).map(|buffer| IoSlice::new(buffer)).collect();
         let mut rest = &mut slices[..];
         while !rest.is_empty() {
@@ -302,8 +298,8 @@ impl Writer {
 }
 
 /// Removes the first `size` bytes, and returns them after their header.
-fn take_piece(lane: Lane, unsent: &mut VecDeque<Bytes>, mut size: usize, format: Format) -> Vec<Bytes> {
-    let mut piece = vec![Header::Piece(lane, size).encode(format)];
+fn take_piece(lane: Lane, unsent: &mut VecDeque<Bytes>, mut size: usize) -> Vec<Bytes> {
+    let mut piece = vec![Header::Piece(lane, size).encode()];
     while size > 0
         && let Some(mut first) = unsent.pop_front()
     {

@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
+use crc32c::{crc32c, crc32c_append};
 use futures::{FutureExt, StreamExt, stream};
 use proptest::prelude::*;
 use prost::Message;
@@ -11,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
-use super::layout::{self, Format, MAX_ENVELOPES, MAX_HEAD_BYTES, Prefix};
+use super::layout::{self, HEADER_BYTES, MAX_ENVELOPES, MAX_HEAD_BYTES, Prefix, encode};
 use super::opening::{self, PREFACE};
 use super::stream::{Frames, Writer, split};
 use crate::transport::{Lane, MAX_FRAME_BYTES, PeerStream};
@@ -39,31 +40,28 @@ fn sample(a: &Bytes, b: &Bytes) -> Frame {
     ])
 }
 
-/// The format of the builds without checksums.
-fn encode(frame: Frame) -> io::Result<Vec<Bytes>> {
-    layout::encode(frame, Format::Pieces)
-}
-
 fn decode(bytes: &Bytes) -> io::Result<Frame> {
-    layout::decode(
-        Prefix::decode(*bytes.first_chunk().unwrap())?,
-        bytes.slice(layout::PREFIX_BYTES..),
-        Format::Pieces,
-    )
+    layout::decode(Prefix::decode(*bytes.first_chunk().unwrap())?, bytes.slice(HEADER_BYTES..))
 }
 
-fn raw(head: usize, payloads: usize, rest: &[u8]) -> Vec<u8> {
-    [&(head as u32).to_be_bytes(), &(payloads as u32).to_be_bytes(), rest].concat()
+fn header(first: usize, second: usize) -> Vec<u8> {
+    let header = [first, second].map(|number| (number as u32).to_be_bytes()).concat();
+    [&header[..], &crc32c(&header).to_be_bytes()[..]].concat()
+}
+
+fn raw(head: &[u8], payloads: &[u8]) -> Vec<u8> {
+    let checksum = crc32c_append(crc32c(payloads), head).to_be_bytes();
+    [&header(head.len(), checksum.len() + payloads.len())[..], head, &checksum[..], payloads].concat()
 }
 
 fn pair(capacity: usize) -> [(Writer, Frames); 2] {
-    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1, Format::Checksums))
+    <[_; 2]>::from(duplex(capacity)).map(|end| split(PeerStream::new(end), 1))
 }
 
 #[test]
 fn the_layout_is_stable() {
     let pieces = encode(frame([append(vec!["abc".into()])])).unwrap();
-    assert_eq!(pieces.concat(), raw(10, 3, b"\x08\x08\x01\x1a\x04\x22\x02\x2a\x00\x03abc"));
+    assert_eq!(pieces.concat(), raw(b"\x08\x08\x01\x1a\x04\x22\x02\x2a\x00\x03", b"abc"));
 }
 
 #[test]
@@ -107,19 +105,19 @@ proptest! {
 #[tokio::test]
 async fn a_bad_frame_ends_the_stream_with_its_cause() {
     for (bytes, cause) in [
-        (raw(MAX_HEAD_BYTES + 1, 0, b""), "the limits are"),
-        (raw(1, MAX_FRAME_BYTES, b""), "the limits are"),
-        (raw(MAX_ENVELOPES + 1, 0, &vec![0; MAX_ENVELOPES + 1]), "more than 65536 messages"),
-        (raw(4, 1, b"\x02\x62\x00\x05a"), "4 bytes too early"),
-        (raw(0, 2, b"ab"), "2 bytes of a frame belong to no message"),
-        (raw(2, 0, b"\x01\xff"), "Protobuf"),
-        (raw(2, 0, b"\x01"), "end of file"),
-        (raw(0x0101_0000, 7, b""), "lacks its prefix"),
-        (raw(0x0101_0000, 10, &raw(1, 0, b"ab")), "beyond its frame"),
-        (raw(0x0109_0000, 8, b""), "the limits are"),
-        (raw(0x0200_0000, 1, b""), "more pieces than were sent"),
+        (header(MAX_HEAD_BYTES + 1, 0), "the limits are"),
+        (header(1, MAX_FRAME_BYTES), "the limits are"),
+        (raw(&vec![0; MAX_ENVELOPES + 1], b""), "more than 65536 messages"),
+        (raw(b"\x02\x62\x00\x05", b"a"), "4 bytes too early"),
+        (raw(b"", b"ab"), "2 bytes of a frame belong to no message"),
+        (raw(b"\x01\xff", b""), "Protobuf"),
+        ([header(2, 0), vec![1]].concat(), "end of file"),
+        (header(0x0101_0000, HEADER_BYTES - 1), "lacks its prefix"),
+        ([header(0x0101_0000, HEADER_BYTES + 2), header(1, 0), b"ab".to_vec()].concat(), "beyond its frame"),
+        (header(0x0109_0000, 8), "the limits are"),
+        (header(0x0200_0000, 1), "more pieces than were sent"),
     ] {
-        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1, Format::Pieces);
+        let (_, mut frames) = split(PeerStream::new(io::Cursor::new(bytes)), 1);
         let error = frames.next().await.unwrap().unwrap_err();
         assert!(error.message().contains(cause), "{error}");
         assert!(frames.next().await.is_none());
@@ -174,7 +172,7 @@ async fn a_peer_that_does_not_read_slows_the_sender_and_stays_connected() {
 #[tokio::test(start_paused = true)]
 async fn silence_ends_a_stream_and_a_slow_frame_does_not() {
     let (near, mut far) = duplex(100);
-    let (_, mut frames) = split(PeerStream::new(near), 1, Format::Pieces);
+    let (_, mut frames) = split(PeerStream::new(near), 1);
     let sent = frame([append(vec!["abc".into()])]);
     let trickle = async {
         for byte in encode(sent.clone()).unwrap().concat() {
@@ -215,9 +213,9 @@ async fn a_piece_without_messages_is_not_corrupt() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_build_gets_neither_pieces_nor_receipts() {
+async fn a_slow_response_shows_that_the_peer_is_alive() {
     let (near, mut far) = duplex(1 << 20);
-    let (mut writer, mut frames) = split(PeerStream::new(near), 1, Format::WholeFrames);
+    let (writer, mut frames) = split(PeerStream::new(near), 1);
     let sent = frame([append(vec![vec![7; 100_000].into()])]);
     let bytes = encode(sent.clone()).unwrap().concat();
     let trickle = async {
@@ -227,24 +225,18 @@ async fn an_older_build_gets_neither_pieces_nor_receipts() {
         }
     };
     assert_eq!(tokio::join!(trickle, frames.next()).1.unwrap().unwrap(), sent);
-    assert!(writer.take_is_receiving(), "a slow response shows that the peer is alive");
-    assert_eq!(writer.write(Lane::Large, Some(sent)).await.unwrap(), (bytes.len(), true));
-    let mut received = vec![0; bytes.len()];
-    far.read_exact(&mut received).await.unwrap();
-    assert_eq!(received, bytes);
+    assert!(writer.take_is_receiving());
 }
 
 #[tokio::test(start_paused = true)]
 async fn every_flipped_bit_is_rejected_without_waiting_for_further_bytes() {
     for lane in [Lane::Small, Lane::Large] {
         let (near, mut far) = duplex(1000);
-        let mut writer = split(PeerStream::new(near), 1, Format::Checksums).0;
+        let mut writer = split(PeerStream::new(near), 1).0;
         writer.write(lane, Some(sample(&"a".into(), &"bc".into()))).await.unwrap();
         let mut sent = Vec::with_capacity(1000);
         far.read_buf(&mut sent).await.unwrap();
-        let read = async |bytes| {
-            split(PeerStream::new(io::Cursor::new(bytes)), 1, Format::Checksums).1.next().await.unwrap()
-        };
+        let read = async |bytes| split(PeerStream::new(io::Cursor::new(bytes)), 1).1.next().await.unwrap();
         assert!(read(sent.clone()).await.is_ok());
         for bit in 0..8 * sent.len() {
             let mut bytes = sent.clone();
@@ -259,7 +251,7 @@ fn the_checksum_of_a_frame_reads_no_body_that_has_its_own() {
     let head = |body: &'static str, checksum| {
         let entries = vec![Entry { body: vec![body.into()], checksum, ..Entry::default() }];
         let frame = frame([Body::Append(Append { entries, ..Append::default() })]);
-        layout::encode(frame, Format::Checksums).unwrap().remove(0)
+        encode(frame).unwrap().remove(0)
     };
     assert_eq!(head("a", Some(1)), head("b", Some(1)));
     assert_ne!(head("a", None), head("b", None));

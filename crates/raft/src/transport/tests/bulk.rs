@@ -7,7 +7,6 @@ use futures::StreamExt;
 
 use super::secured::{HERE, Register, dialer, tls};
 use super::*;
-use crate::transport::direct::layout::Format;
 use crate::transport::direct::{opening, stream};
 use crate::transport::server::{BoxFuture, Parts, Service};
 use crate::transport::wire::CallReply;
@@ -83,8 +82,7 @@ async fn a_link_opens_a_direct_stream_also_after_a_rejection() {
     respond(retired(MY_DIRECTORY)).await;
     assert_eq!(next(&mut events).await, Some(LinkEvent::Retired("node 1 was removed".into())));
 
-    let (_, mut requests) =
-        stream::split(respond(opening::with_headers(service::said("", None))).await, ME, Format::Pieces);
+    let (_, mut requests) = stream::split(respond(opening::with_headers(service::said("", None))).await, ME);
     is_up(&mut events).await;
     link.notify(0, question());
     assert_eq!(requests.next().await.unwrap().unwrap().envelopes[0].body, Some(question()));
@@ -104,23 +102,39 @@ async fn a_direct_stream_passes_the_checks_of_every_stream() {
         let mut headers = service::said("", None);
         headers.insert(handshake::CLASS, "bulk".parse().unwrap());
         headers.insert(key, value.parse().unwrap());
+        let headers = handshake::with_checksum(headers);
         let mut socket =
             dialer(&tls(&folder.peer("client", &authority, &[host]))).open(&address).await.unwrap();
         opening::write(&mut socket, &opening::with_headers(headers)).await.unwrap();
         assert_eq!(opening::read(&mut socket).await.unwrap().code(), expected);
 
-        let (writer, mut responses) = stream::split(socket, ME, Format::Pieces);
+        let (writer, mut responses) = stream::split(socket, ME);
         tokio::spawn(writer.run(one_call()));
         assert_eq!(responses.next().await.unwrap().is_ok(), expected == Code::Ok);
     }
 }
 
 #[tokio::test]
-async fn an_older_build_gets_its_bulk_stream_over_grpc() {
+async fn a_peer_before_2_6_is_rejected_with_the_remedy() {
     let address = start(service::service(true), None).await;
     let mut request = Request::new(one_call());
     *request.metadata_mut() = service::said("", None);
-    request.metadata_mut().insert(handshake::CLASS, "bulk".parse().unwrap());
+    request.metadata_mut().remove("chronik-checksum").unwrap();
+    let mut client = PeerClient::new(Dialer::default().connect(&address).await.unwrap());
+    let rejection = client.link(request).await.unwrap_err();
+    assert_eq!(rejection.code(), Code::FailedPrecondition);
+    assert_eq!(
+        rejection.message(),
+        "node 2 runs a version before 2.6: upgrade all nodes to 2.6 first, or stop all nodes and start them with the \
+         new version"
+    );
+}
+
+#[tokio::test]
+async fn a_bulk_stream_also_runs_over_grpc() {
+    let address = start(service::service(true), None).await;
+    let mut request = Request::new(one_call());
+    *request.metadata_mut() = service::said(handshake::CLASS, Some("bulk"));
     let mut client = PeerClient::new(Dialer::default().connect(&address).await.unwrap());
     let mut responses = client.link(request).await.unwrap().into_inner();
     assert_eq!(responses.message().await.unwrap().unwrap().envelopes[0].body, Some(echo()));

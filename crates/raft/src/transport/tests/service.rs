@@ -95,7 +95,7 @@ pub(super) fn said(key: &'static str, value: Option<&str>) -> MetadataMap {
             said.insert(name, value.parse().unwrap());
         }
     }
-    said
+    handshake::with_checksum(said)
 }
 
 #[tokio::test]

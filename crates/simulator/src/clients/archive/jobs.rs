@@ -9,7 +9,6 @@ use std::fmt;
 
 use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
-use chronik_metadata::LETTER_IDENTITY_LEVEL;
 use chronik_node::base::caller::Caller;
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
@@ -135,12 +134,6 @@ impl Workload {
         notes: &SharedNotes,
     ) -> Result<(), String> {
         until!("the other workloads end", self.is_alone().then_some(()));
-        for session in [&mut *both.source, &mut *both.target] {
-            until!("both clusters are upgraded", {
-                let snapshot = session.call_any(async |node| node.cluster_snapshot().await).await?.ok()?;
-                (snapshot.image.level() >= LETTER_IDENTITY_LEVEL).then_some(())
-            });
-        }
         let (table, growing) = (self.topics[TABLE].id, self.topics[GROWING].id);
         self.promote_copies(both).await?;
         for index in 1..MAX_PARTITIONS {

@@ -286,7 +286,7 @@ impl Workload {
         self.transactional = None;
         self.checkpoints.clear();
         self.counts.promotions += 1;
-        // The job queue waits for the feature level that copies whole states, and finishes its backlog itself.
+        // The job queue finishes its backlog itself.
         if self.has(Part::Jobs) {
             return Ok(());
         }

@@ -4,7 +4,6 @@
 //! a restored topic, a promoted standby and a promoted copy inherit.
 
 use chronik_admin::Observe;
-use chronik_metadata::SHARE_GROUPS_LEVEL;
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 use tokio::task::JoinSet;
@@ -102,7 +101,7 @@ impl Workload {
             let snapshot = session.call(endpoint, async |node| node.cluster_snapshot().await).await?.ok()?;
             let has_all =
                 Group::ALL.iter().all(|group| snapshot.image.group_configs().contains_key(group.id()));
-            (has_all && snapshot.image.level() >= SHARE_GROUPS_LEVEL).then_some(())?;
+            has_all.then_some(())?;
         }
         (endpoints.len() >= 3).then_some(())
     }

@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
 use chronik_log::share::ShareState;
-use chronik_metadata::{LETTER_IDENTITY_LEVEL, Topic, compaction};
+use chronik_metadata::{Topic, compaction};
 use kafka_protocol::error::ResponseError;
 
 use super::leader::{Action, ShareReply};
@@ -197,9 +197,6 @@ impl ConsumerGroups {
         caller: &Caller,
     ) -> Result<Vec<[i64; 2]>, ServiceError> {
         let image = self.context.metadata.image();
-        if image.level() < LETTER_IDENTITY_LEVEL {
-            return Ok(vec![[first, last]]);
-        }
         let state = self.exported_state(group, topic_named(&image, topic, caller)?, partition).await?;
         let parts: Vec<_> = state.unfinished(first..last.saturating_add(1)).collect();
         let runs = parts.chunk_by(|one, next| one.end == next.start);

@@ -2,13 +2,12 @@
 
 use std::cmp::Reverse;
 
-use chronik_admin_types::ErrorCode::{FeatureLevelTooLow, InvalidRequest, NotAShareGroup, TopicReadOnly};
+use chronik_admin_types::ErrorCode::{InvalidRequest, NotAShareGroup, TopicReadOnly};
 use chronik_admin_types::v1::{
     DiscardFilter, DiscardedRange, DiscardedRecords, OffsetsRedelivered, PartitionRedelivery,
     RedeliverOffsetsRequest, RedeliverRequest, RedeliveryResult,
 };
 use chronik_log::share::{OffsetOutcomes, OffsetRedelivery};
-use chronik_metadata::JOB_QUEUE_LEVEL;
 
 use super::changes::confirm;
 use super::leader::{Action, ShareReply};
@@ -114,14 +113,6 @@ impl ConsumerGroups {
             dry_run,
             ..
         } = request;
-        if self.context.metadata.image().level() < JOB_QUEUE_LEVEL {
-            let detail = format!("redelivering single offsets needs feature level {JOB_QUEUE_LEVEL}");
-            return Err(conflict(
-                FeatureLevelTooLow,
-                detail,
-                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
-            ));
-        }
         if offsets.iter().any(|offset| !(0..i64::MAX).contains(offset)) {
             return Err(invalid(
                 InvalidRequest,

@@ -7,14 +7,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::{
-    FeatureLevelTooLow, Forbidden, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
+    Forbidden, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
 };
 use chronik_admin_types::v1::{
     DiscardFilter, IsolationLevel, LetterCounts, LettersOfPartition, LettersRedelivered, ReadRecordsRequest,
     RecordHeader, RedeliverLettersRequest, SearchFilter, SkippedOffsets, WriteRecordsRequest,
 };
 use chronik_log::share::{OffsetOutcomes, OffsetRedelivery, ShareState};
-use chronik_metadata::{LETTER_IDENTITY_LEVEL, Topic, compaction, max_message_bytes};
+use chronik_metadata::{Topic, compaction, max_message_bytes};
 use futures::{StreamExt, stream};
 
 use super::discarded::check;
@@ -44,14 +44,6 @@ impl ConsumerGroups {
         caller: &Caller,
     ) -> Result<LettersRedelivered, ServiceError> {
         check_record_rights(caller, request.republish && !request.dry_run)?;
-        if self.context.metadata.image().level() < LETTER_IDENTITY_LEVEL {
-            let detail = format!("checking dead letters needs feature level {LETTER_IDENTITY_LEVEL}");
-            return Err(conflict(
-                FeatureLevelTooLow,
-                detail,
-                "upgrade all nodes, and wait until the feature level rises: see chronikctl status",
-            ));
-        }
         check(&request.filter).map_err(|(cause, remedy)| invalid(InvalidRequest, cause, remedy))?;
         let own =
             BTreeSet::from_iter(self.filtered_partitions(group, &DiscardFilter::default(), caller).await?);

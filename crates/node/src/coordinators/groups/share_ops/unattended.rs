@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_cluster::calls::Timeouts;
-use chronik_metadata::{JOB_QUEUE_LEVEL, SHARE_GROUP_STATE};
+use chronik_metadata::SHARE_GROUP_STATE;
 
 use super::leader::{Action, ShareReply};
 use crate::coordinators::groups::ConsumerGroups;
@@ -17,7 +17,7 @@ pub const UNATTENDED_POLL_INTERVAL: Duration = Duration::from_secs(5);
 impl ConsumerGroups {
     pub async fn poll_share_partitions(self: Arc<Self>) {
         let image = self.context.metadata.image();
-        if image.level() < JOB_QUEUE_LEVEL || image.topic(SHARE_GROUP_STATE).is_none() {
+        if image.topic(SHARE_GROUP_STATE).is_none() {
             return;
         }
         let groups = self.coordinator.share_partitions_to_poll().await;
