@@ -316,6 +316,8 @@ fn key_hint(first: &FirstKey) -> &'static str {
 
 #[cfg(test)]
 mod tests {
+    use axum::http::HeaderName;
+
     use super::*;
 
     #[test]
@@ -325,6 +327,21 @@ mod tests {
             let allowed =
                 [Role::Read, Role::Operator, Role::Admin].map(|role| allow(&principal, role).is_ok());
             assert_eq!(allowed.iter().filter(|allowed| **allowed).count(), may);
+        }
+    }
+
+    #[test]
+    fn as_long_as_the_first_key_is_unknown_no_client_gets_in() {
+        for key in [None, Some(""), Some("correct-horse")] {
+            let mut headers = HeaderMap::new();
+            headers
+                .extend(key.map(|key| (API_KEY_HEADER.parse::<HeaderName>().unwrap(), key.parse().unwrap())));
+            let refusal = identify(|_| None, &FirstKey::Unknown, &headers).unwrap_err();
+            assert_eq!(
+                (refusal.status(), refusal.code().to_string().as_str()),
+                (503, "key_unknown"),
+                "{key:?}"
+            );
         }
     }
 

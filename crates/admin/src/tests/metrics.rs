@@ -1,9 +1,15 @@
 //! Which metrics there are, and under which names.
 
+use std::time::Duration;
+
+use chronik_node::base::metrics::{
+    ArchiveMetrics, DiskActivity, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics,
+    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
+    VolumeMetrics, WalMetrics,
+};
 use chronik_util::LatencyHistogram;
 
-use super::*;
-use crate::metrics::{Audience, Total, metrics_text};
+use crate::metrics::{Audience, FAMILIES, Family, Kind, Total, metrics_text, render_metrics};
 use chronik_kafka::TrafficReport;
 use chronik_kafka::telemetry::{Figure, Figures, FiguresByClient};
 use chronik_vitals::{ClientTotals, Counters, Totals};
@@ -51,17 +57,17 @@ fn everything() -> MetricsSnapshot {
     let latency = LatencyHistogram::default();
     latency.record(Duration::from_millis(3));
     MetricsSnapshot {
-        archive: Some(crate::ArchiveMetrics {
+        archive: Some(ArchiveMetrics {
             requests: [("put", 4), ("get", 3), ("list", 2), ("delete", 1)],
             standby_lag_seconds: Some(7),
             is_standby_failing: Some(false),
-            ..crate::ArchiveMetrics::default()
+            ..ArchiveMetrics::default()
         }),
-        links: vec![crate::LinkMetrics {
+        links: vec![LinkMetrics {
             link: "old".into(),
             lag_records: Some(5),
             lag_seconds: Some(1),
-            ..crate::LinkMetrics::default()
+            ..LinkMetrics::default()
         }],
         cluster_nodes: Some(3),
         leader_count: Some(1),
@@ -80,7 +86,7 @@ fn everything() -> MetricsSnapshot {
         wal_disk_bytes: Some(10),
         wal_relocated_bytes: Some(12),
         wal_unsorted_bytes: Some(13),
-        disk_activities: vec![crate::DiskActivity {
+        disk_activities: vec![DiskActivity {
             name: "scrub",
             requests: 2,
             bytes: 8192,
@@ -104,7 +110,7 @@ fn everything() -> MetricsSnapshot {
         disk_free_bytes: Some(25),
         records_refused: Some(true),
         disk_total_bytes: Some(26),
-        volumes: vec![crate::VolumeMetrics {
+        volumes: vec![VolumeMetrics {
             name: "segments",
             state: "read_only",
             space_level: 1,
@@ -115,7 +121,7 @@ fn everything() -> MetricsSnapshot {
         is_impaired: Some(true),
         findings: vec![("stuck_groups".into(), "warning")],
         limits: vec![chronik_limits::CONNECTIONS.usage(7, 100)],
-        tasks: vec![crate::TaskMetrics {
+        tasks: vec![TaskMetrics {
             name: "retention".into(),
             success_age: Some(Duration::from_secs(8)),
             failures: 9,
@@ -148,7 +154,7 @@ fn everything() -> MetricsSnapshot {
             committed: vec![("orders".into(), 2, 35)],
         }],
         group_lags: vec![GroupLag {
-            share: Some(crate::ShareMetrics {
+            share: Some(ShareMetrics {
                 acquired: 4,
                 archiving: 1,
                 full_windows: 1,

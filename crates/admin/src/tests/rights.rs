@@ -1,13 +1,12 @@
-//! The right that each route needs, and the resources that it declares.
+//! The right that each route needs, and the resources that it declares. The broker's tests send each route's example
+//! with each kind of key.
 
-use chronik_admin_types::v1::{Access, CreatedKey, Resource, Scope};
+use chronik_admin_types::v1::{Access, AclRule, Resource, Scope};
 
 use std::collections::BTreeMap;
 
-use super::documented::filled;
-use super::served;
 use crate::openapi::document;
-use crate::route::{Content, Route};
+use crate::route::Route;
 use crate::router::routes;
 
 /// The role or right of each method and path. A change of a line changes what existing keys may do.
@@ -36,50 +35,6 @@ fn every_route_declares_its_pinned_right() {
     assert!(pinned.is_empty(), "these routes are gone: {pinned:?}");
 }
 
-#[tokio::test]
-async fn a_key_is_denied_exactly_the_routes_whose_right_it_lacks() {
-    let served = served().await;
-    let keys: [(&str, &[&str], &[&str]); 5] = [
-        ("read", &[], &["operator", "admin", "records:read", "records:write"]),
-        ("read", &["records:read"], &["operator", "admin", "records:write"]),
-        ("read", &["records:write"], &["operator", "admin", "records:read"]),
-        ("operator", &[], &["admin", "records:read", "records:write"]),
-        ("admin", &[], &[]),
-    ];
-    for (role, allow, lacks) in keys {
-        let request = serde_json::json!({ "name": "n", "role": role, "allow": allow }).to_string();
-        let key = served.post("/admin/v1/keys", &request).await.json::<CreatedKey>().secret;
-        for route in routes() {
-            // An unknown parameter ends a stream at once, after authorization.
-            let query = if matches!(route.response, Content::Events(_)) { "?nonsense=1" } else { "" };
-            let (method, path) = (route.method.to_uppercase(), filled(route.path) + query);
-            // With ACLs, a new name for a topic needs the right to read its records as well.
-            let body = route.request.map(|(_, example)| example).filter(|it| !it.contains("new_name"));
-            let status = served.send(&method, &path, &key, body.unwrap_or_default()).await.status;
-            let is_denied = lacks.contains(&declared_right(&route).as_str());
-            assert_ne!(status, 401, "{method} {path}");
-            assert_eq!(status == 403, is_denied, "{role} {allow:?}: {method} {path} returns {status}");
-        }
-    }
-}
-
-#[tokio::test]
-async fn an_unsupported_method_is_reported_only_to_a_key_that_could_use_it() {
-    let served = served().await;
-    let keys =
-        [served.key_for("read").await, served.key_for("operator").await, served.key_for("admin").await];
-    for (method, path, statuses) in [
-        ("GET", "/admin/rebalance", [405, 405, 405]),
-        ("PUT", "/admin/v1/links", [403, 405, 405]),
-        ("GET", "/admin/v1/keys/k1", [403, 403, 405]),
-        ("GET", "/admin/v1/topics/orders/records/read", [403, 403, 405]),
-    ] {
-        for (key, status) in keys.iter().zip(statuses) {
-            assert_eq!(served.send(method, path, &key.secret, "").await.status, status, "{method} {path}");
-        }
-    }
-}
-
 #[test]
 fn declared_resources_agree_with_the_path_and_the_body() {
     let document = document(&routes());
@@ -101,5 +56,28 @@ fn declared_resources_agree_with_the_path_and_the_body() {
         }
         let has_topics = resources.iter().any(|it| matches!(it, Resource::Topic(_) | Resource::Everything));
         assert!(has_topics || !(in_body("topic") || in_body("topics")), "{path} declares no topics");
+    }
+}
+
+#[test]
+fn no_rule_admits_to_keys_or_links_or_leaves_names_unfiltered() {
+    for Route { path, resources, acl_rule, .. } in routes() {
+        if resources.iter().any(|it| matches!(it, Resource::Key(_) | Resource::Link(_))) {
+            // These two omit the links, or only count them.
+            assert!(
+                acl_rule == AclRule::Denied || ["/metrics", "/admin/v1/dependants"].contains(&path),
+                "{path}"
+            );
+        }
+        if acl_rule == AclRule::Nodes {
+            assert!(resources.iter().all(|it| matches!(it, Resource::Node(_) | Resource::Cluster)), "{path}");
+        }
+    }
+}
+
+#[test]
+fn exactly_the_routes_for_records_need_a_right() {
+    for Route { path, access, .. } in routes() {
+        assert_eq!(access.right().is_some(), path.contains("/records/"), "{path}");
     }
 }

@@ -16,10 +16,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
+use super::TIMEOUT;
 use crate::server::{Limits, serve_within};
-
-/// More than any test takes.
-const PATIENCE: Duration = Duration::from_mins(1);
 
 /// The files of a client that trusts this authority.
 fn client(folder: &Folder, trusted: &Authority) -> ClientTls {
@@ -43,7 +41,7 @@ async fn served(files: TlsFiles, limits: Limits) -> Served {
 }
 
 fn patient() -> Limits {
-    Limits { connections: 8, head: PATIENCE, connection: PATIENCE }
+    Limits { connections: 8, head: TIMEOUT, connection: TIMEOUT }
 }
 
 impl Served {
@@ -90,11 +88,11 @@ async fn clients_without_a_certificate_of_the_authority_are_refused_where_one_is
 #[tokio::test]
 async fn who_does_not_agree_on_tls_in_time_is_cut_off() {
     let (ours, folder) = (Authority::default(), Folder::default());
-    let limits = Limits { connections: 1, head: Duration::from_millis(50), connection: PATIENCE };
+    let limits = Limits { connections: 1, head: Duration::from_millis(50), connection: TIMEOUT };
     let node = served(folder.node(&ours), limits).await;
     let mut silent = tokio::net::TcpStream::connect(node.address).await.unwrap();
     silent.write_all(&[0x16]).await.unwrap();
     let mut bytes = Vec::new();
-    let ended = tokio::time::timeout(PATIENCE, silent.read_to_end(&mut bytes)).await;
+    let ended = tokio::time::timeout(TIMEOUT, silent.read_to_end(&mut bytes)).await;
     assert!(ended.is_ok(), "the connection is still open");
 }

@@ -49,7 +49,7 @@ fn a_change_needs_the_level_a_member_and_a_bounded_size() {
         (12, alter(None, Some(&"x".repeat(1 << 20))), "limit_reached"),
     ] {
         let mut image = at_level(level);
-        assert_eq!(image.apply(command).unwrap_err().code(), code);
+        assert_eq!(image.apply(command).unwrap_err().code().as_str(), code);
         assert!(image.node_settings().is_empty());
     }
 }
