@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use chronik_cluster::calls::Call;
+use chronik_cluster::calls::{Call, ReplyCodec};
 use chronik_cluster::metadata_log::Proposal;
 use chronik_cluster::reports::ReportRequest;
 use chronik_raft::Runtimes;
@@ -107,5 +107,10 @@ fn responses(bytes: &[u8]) {
         let _ = Joined::try_from(joined);
     }
     let reply = Bytes::copy_from_slice(bytes);
-    let _ = (Proposal::decode_reply(reply.clone()), ReportRequest::decode_reply(reply));
+    decode_reply::<Proposal>(reply.clone());
+    decode_reply::<ReportRequest>(reply);
+}
+
+fn decode_reply<C: Call>(reply: Bytes) {
+    drop(C::ReplyCodec::decode(reply));
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Archive;
 use chronik_archive::compare::{Checksums, LiveLog};
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError, Timeouts};
+use chronik_cluster::calls::{CALL_TIMEOUT, LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_node::base::context::Context;
 use chronik_partition::LivePartition;
@@ -35,10 +35,7 @@ pub struct ChecksumsRequest {
     offsets: Range<i64>,
 }
 
-impl JsonCall for ChecksumsRequest {
-    const METHOD: Method = Method::BatchChecksums;
-    type Reply = Checksums;
-}
+json_call!(Method::BatchChecksums, ChecksumsRequest => Checksums);
 
 impl LeaderCall for ChecksumsRequest {
     fn is_idempotent(&self) -> bool {
@@ -61,10 +58,7 @@ pub struct ArchivedOffsets {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ArchivedOffsetsRequest(GroupId);
 
-impl JsonCall for ArchivedOffsetsRequest {
-    const METHOD: Method = Method::ArchivedOffsets;
-    type Reply = ArchivedOffsets;
-}
+json_call!(Method::ArchivedOffsets, ArchivedOffsetsRequest => ArchivedOffsets);
 
 impl LeaderCall for ArchivedOffsetsRequest {
     fn is_idempotent(&self) -> bool {
@@ -76,11 +70,7 @@ impl LeaderCall for ArchivedOffsetsRequest {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct RelistRequest(GroupId);
 
-impl JsonCall for RelistRequest {
-    const METHOD: Method = Method::RelistArchive;
-    type Reply = ();
-}
-
+json_call!(Method::RelistArchive, RelistRequest => ());
 impl LeaderCall for RelistRequest {}
 
 impl LeaderLog<'_> {
@@ -112,7 +102,7 @@ impl Archive {
     pub fn report_archived_offsets(
         self: Arc<Self>,
         ArchivedOffsetsRequest(group): ArchivedOffsetsRequest,
-    ) -> Ready<Result<ArchivedOffsets, String>> {
+    ) -> Ready<Result<ArchivedOffsets, PeerError>> {
         ready(self.led_partition(group).map(|(partition, _)| self.archived_offsets(&partition)))
     }
 
@@ -134,7 +124,7 @@ impl Archive {
     }
 
     /// Responds to a [`RelistRequest`].
-    pub fn relist(self: Arc<Self>, RelistRequest(group): RelistRequest) -> Ready<Result<(), String>> {
+    pub fn relist(self: Arc<Self>, RelistRequest(group): RelistRequest) -> Ready<Result<(), PeerError>> {
         ready(self.led_partition(group).map(|(partition, term)| {
             // The listing shows only segments. Tails may be lost too, so the later records are uploaded again.
             self.update(&partition, term, |progress| {
@@ -144,7 +134,7 @@ impl Archive {
     }
 
     /// A partition that this node leads, and the term.
-    fn led_partition(&self, group: GroupId) -> Result<(Arc<LivePartition>, u64), String> {
+    fn led_partition(&self, group: GroupId) -> Result<(Arc<LivePartition>, u64), PeerError> {
         let partition = self.context.partitions.get(group).ok_or(PeerError::NotLeader)?;
         let term = partition.ready_term().ok_or(PeerError::NotLeader)?;
         Ok((partition, term))
@@ -154,7 +144,7 @@ impl Archive {
     pub async fn report_checksums(
         self: Arc<Self>,
         ChecksumsRequest { group, offsets }: ChecksumsRequest,
-    ) -> Result<Checksums, String> {
+    ) -> Result<Checksums, PeerError> {
         let partition = self.context.partitions.get(group).ok_or(PeerError::NotLeader)?;
         if offsets.end > partition.bounds().1 {
             partition.confirm_leadership().await.ok_or(PeerError::NotLeader)?;
@@ -171,7 +161,7 @@ impl Archive {
             }
             let read = partition.read_kept(start..end, READ_BYTES).await;
             if first_unchanged() == start {
-                let slice = read.map_err(|error| error.to_string())?;
+                let slice = read.map_err(PeerError::other)?;
                 let read = Checksums::of(&slice.pieces.concat(), start..slice.offsets.end.min(end), log_end);
                 return Ok(Checksums { last_epoch, ..read });
             }

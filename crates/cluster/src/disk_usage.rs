@@ -9,7 +9,7 @@ use chronik_raft::liveness::Liveness;
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 
-use super::calls::{Caller, JsonCall, Method};
+use super::calls::{Caller, Method, json_call};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -17,10 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DiskUsageRequest;
 
-impl JsonCall for DiskUsageRequest {
-    const METHOD: Method = Method::DiskUsage;
-    type Reply = DiskUsage;
-}
+json_call!(Method::DiskUsage, DiskUsageRequest => DiskUsage);
 
 /// The volume that keeps a node's old records, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::error;
 
-use super::calls::{Call, Caller, Message, Method, read_json, write_json};
+use super::calls::{Call, Caller, CodecError, Json, Message, Method, PeerError, write_json};
 use super::metadata_state::MetadataState;
 use chronik_metadata::{Command, MetadataError, MetadataImage, Outcome};
 use chronik_raft::liveness::Liveness;
@@ -72,21 +72,14 @@ pub enum Proposed {
 impl Call for Proposal {
     const METHOD: Method = Method::ProposeMetadata;
     type Reply = Proposed;
+    type ReplyCodec = Json;
 
-    fn encode(self) -> Result<Message, String> {
+    fn encode(self) -> Result<Message, CodecError> {
         Ok(Message { header: Bytes::new(), body: vec![self.0] })
     }
 
-    fn decode(message: Message) -> Result<Self, String> {
-        message.body.into_iter().next().map(Self).ok_or_else(|| "there is no command".to_owned())
-    }
-
-    fn encode_reply(reply: Proposed) -> Result<Bytes, String> {
-        write_json(&reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Proposed, String> {
-        read_json(&reply)
+    fn decode(message: Message) -> Result<Self, CodecError> {
+        message.body.into_iter().next().map(Self).ok_or(CodecError::Invalid("there is no command"))
     }
 }
 
@@ -165,7 +158,8 @@ impl MetadataLog {
     /// A command may be applied twice if a response is lost; all commands tolerate that.
     pub async fn propose(&self, command: Command, timeout: Duration) -> Result<Outcome, ProposalError> {
         let deadline = Instant::now() + timeout;
-        let body = write_json(&command).map_err(|reason| MetadataError::InvalidRequest { reason })?;
+        let body = write_json(&command)
+            .map_err(|error| MetadataError::InvalidRequest { reason: error.to_string() })?;
         let (mut was_proposed, mut cut_off_since, mut waited) = (false, None, timeout);
         let mut backoff = Backoff::POLL;
         while Instant::now() < deadline {
@@ -277,7 +271,7 @@ impl MetadataLog {
     ///
     /// # Errors
     /// None.
-    pub async fn propose_for_peer(self, Proposal(body): Proposal) -> Result<Proposed, String> {
+    pub async fn propose_for_peer(self, Proposal(body): Proposal) -> Result<Proposed, PeerError> {
         Ok(self.propose_here(body).await.map_or(Proposed::NotLeader, Proposed::Done))
     }
 

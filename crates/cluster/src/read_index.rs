@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::MetadataLog;
-use super::calls::{CallError, Caller, JsonCall, Method};
+use super::calls::{CallError, Caller, Method, PeerError, json_call};
 use chronik_raft::{Groups, METADATA_GROUP};
 
 /// How long a caller waits, and how long a round may take. That is enough for an election.
@@ -29,11 +29,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReadIndexRequest;
 
-impl JsonCall for ReadIndexRequest {
-    const METHOD: Method = Method::ReadIndex;
-    /// `None` if the node cannot confirm that it leads.
-    type Reply = Option<u64>;
-}
+// The reply is `None` if the node cannot confirm that it leads.
+json_call!(Method::ReadIndex, ReadIndexRequest => Option<u64>);
 
 /// Confirms this node's metadata.
 pub struct ReadIndex {
@@ -69,7 +66,7 @@ impl ReadIndex {
     ///
     /// # Errors
     /// None.
-    pub async fn respond(self: Arc<Self>, _: ReadIndexRequest) -> Result<Option<u64>, String> {
+    pub async fn respond(self: Arc<Self>, _: ReadIndexRequest) -> Result<Option<u64>, PeerError> {
         Ok(self.commit_index_here().await)
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 
-use super::calls::{Caller, JsonCall, Method};
+use super::calls::{Caller, Method, json_call};
 use super::disk_usage::{self, DiskUsage};
 use super::loads::Loads;
 use chronik_metadata::{BrokerId, MetadataImage};
@@ -20,10 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ReportRequest;
 
-impl JsonCall for ReportRequest {
-    const METHOD: Method = Method::Report;
-    type Reply = Report;
-}
+json_call!(Method::Report, ReportRequest => Report);
 
 /// One node's report.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

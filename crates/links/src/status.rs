@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use chronik_admin_types::v1::{self, LinkInfo, LinkVerification, Role};
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, LeaderCall, Method, PeerError};
+use chronik_cluster::calls::{CALL_TIMEOUT, LeaderCall, Method, PeerError, json_call};
 use chronik_cluster::now_ms;
 use chronik_link::progress::PartitionReport;
 use chronik_link::views::{self, Reports, Round};
@@ -43,10 +43,7 @@ pub enum LinkReply {
     Verified(Result<LinkVerification, PeerError>),
 }
 
-impl JsonCall for LinkCall {
-    const METHOD: Method = Method::Link;
-    type Reply = LinkReply;
-}
+json_call!(Method::Link, LinkCall => LinkReply);
 
 impl LeaderCall for LinkCall {
     fn is_retriable(&self, reply: &LinkReply) -> bool {
@@ -63,7 +60,7 @@ pub(super) struct Gathered {
 }
 
 impl Links {
-    pub async fn handle_peer(self: Arc<Self>, call: LinkCall) -> Result<LinkReply, String> {
+    pub async fn handle_peer(self: Arc<Self>, call: LinkCall) -> Result<LinkReply, PeerError> {
         Ok(match call {
             LinkCall::Report(link) => self.report(link),
             LinkCall::Verify(group, run) => LinkReply::Verified(self.verify_here(group, run).await),

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::Maintenance;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_metadata::{BrokerId, Replica};
 use chronik_raft::{GroupId, RaftNodeId};
@@ -41,10 +41,7 @@ pub struct VerifyRequest {
 }
 
 /// The reply says whether the replica passed.
-impl JsonCall for VerifyRequest {
-    const METHOD: Method = Method::Vouch;
-    type Reply = bool;
-}
+json_call!(Method::Vouch, VerifyRequest => bool);
 
 impl VerifyRequest {
     /// The request to a replica that is to take over the leadership: whether it has these entries. The
@@ -74,7 +71,7 @@ impl Maintenance {
     }
 
     /// Answers another node whose log is corrupt.
-    pub async fn verify_replica(self: Arc<Self>, question: VerifyRequest) -> Result<bool, String> {
+    pub async fn verify_replica(self: Arc<Self>, question: VerifyRequest) -> Result<bool, PeerError> {
         let VerifyRequest { group, damaged, entries, given_up_in } = question;
         let group = self.context.groups.get(group).ok_or("the group does not run on this node")?;
         group.note_damaged(raft_id(damaged));
@@ -88,7 +85,7 @@ impl Maintenance {
 
 /// Reads the entries from the disk to find corruption. Pauses after each piece for as long as reading it
 /// took, to leave the disk to clients.
-async fn is_sound(log: &GroupLog, entries: Range<u64>) -> Result<bool, String> {
+async fn is_sound(log: &GroupLog, entries: Range<u64>) -> Result<bool, PeerError> {
     let end = entries.end.min(log.state().next_index());
     let mut next = entries.start;
     if next >= end && !entries.is_empty() {
@@ -98,14 +95,14 @@ async fn is_sound(log: &GroupLog, entries: Range<u64>) -> Result<bool, String> {
         let (log, began) = (log.clone(), Instant::now());
         let read =
             blocking::run(move || log.metered(Activity::Replication, |log| log.examine(next..end, PIECE)));
-        let (read, cost) = read.await.ok_or_else(|| WalError::Closed.to_string())?;
+        let (read, cost) = read.await.ok_or_else(|| PeerError::other(WalError::Closed))?;
         match read {
             // The rest has not reached the disk yet.
             Ok(entries) if entries.is_empty() => break,
             Ok(entries) => next += entries.len() as u64,
             Err(WalError::Purged { first, .. }) => next = first,
             Err(WalError::Corrupt { .. }) => return Ok(false),
-            Err(e) => return Err(e.to_string()),
+            Err(e) => return Err(PeerError::other(e)),
         }
         tokio::time::sleep(began.elapsed().max(cost.pause)).await;
     }

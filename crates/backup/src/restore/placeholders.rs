@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::TIMEOUT;
 use crate::Archive;
-use chronik_cluster::calls::{JsonCall, Method, Timeouts};
+use chronik_cluster::calls::{Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_metadata::{BrokerId, Command, Topic};
 use chronik_node::base::caller::Caller;
@@ -44,10 +44,7 @@ pub enum FenceOutcome {
     NotEmpty,
 }
 
-impl JsonCall for FenceRequest {
-    const METHOD: Method = Method::Fence;
-    type Reply = FenceOutcome;
-}
+json_call!(Method::Fence, FenceRequest => FenceOutcome);
 
 impl Retriable for FenceOutcome {
     fn is_retriable(&self) -> bool {
@@ -66,7 +63,7 @@ fn replicas_by_node(topic: &Topic) -> BTreeMap<BrokerId, Vec<GroupId>> {
 }
 
 impl Archive {
-    pub fn fence_here(self: Arc<Self>, request: FenceRequest) -> Ready<Result<FenceOutcome, String>> {
+    pub fn fence_here(self: Arc<Self>, request: FenceRequest) -> Ready<Result<FenceOutcome, PeerError>> {
         let replica = |group| self.context.partitions.get(group);
         let fence = |group| match replica(group) {
             Some(partition) if partition.fence_if_empty(FENCED_FOR) => FenceOutcome::Done,

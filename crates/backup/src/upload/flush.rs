@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_raft::GroupId;
 use chronik_util::retry::Backoff;
 use serde::{Deserialize, Serialize};
@@ -22,10 +22,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FlushRequest;
 
-impl JsonCall for FlushRequest {
-    const METHOD: Method = Method::FlushArchive;
-    type Reply = ();
-}
+json_call!(Method::FlushArchive, FlushRequest => ());
 
 impl Archive {
     /// Archives the settings, and the records that are committed by now, on all running nodes.
@@ -42,7 +39,7 @@ impl Archive {
     }
 
     /// Archives the settings and the partitions that this node leads.
-    pub async fn flush_here(self: Arc<Self>, _: FlushRequest) -> Result<(), String> {
+    pub async fn flush_here(self: Arc<Self>, _: FlushRequest) -> Result<(), PeerError> {
         if !self.is_identified() || self.pause_cause().is_some() {
             return Ok(());
         }

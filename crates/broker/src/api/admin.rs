@@ -31,7 +31,7 @@ use chronik_admin::{
     AdminBackend, BackupAdmin, FirstKey, GroupAdmin, Neighbours, NodeAdmin, Observe, PartitionAdmin,
     ResponseFuture, TopicAdmin, TransactionAdmin, UndoAdmin,
 };
-use chronik_cluster::calls::{Call, Message, Method};
+use chronik_cluster::calls::{Call, CodecError, Message, Method, Raw};
 use chronik_history::{ExactChange, Page, Recalled, Wanted};
 use chronik_maintenance::erasure::request as erasure;
 use chronik_node::base::metrics::MetricsSnapshot;
@@ -354,21 +354,14 @@ pub(crate) struct AdminRequest {
 impl Call for AdminRequest {
     const METHOD: Method = Method::Admin;
     type Reply = Bytes;
+    type ReplyCodec = Raw;
 
-    fn encode(self) -> Result<Message, String> {
+    fn encode(self) -> Result<Message, CodecError> {
         Ok(Message { header: self.head, body: vec![self.body] })
     }
 
-    fn decode(message: Message) -> Result<Self, String> {
+    fn decode(message: Message) -> Result<Self, CodecError> {
         Ok(Self { head: message.header, body: message.body.into_iter().next().unwrap_or_default() })
-    }
-
-    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
     }
 }
 

@@ -1,8 +1,9 @@
 //! Maps the calls of all nodes, including this one, to the services that respond to them.
 
 use chronik_admin::Api;
-use chronik_cluster::calls::Handlers;
+use chronik_cluster::calls::{Handlers, PeerError};
 use chronik_cluster::read_index::ReadIndex;
+use futures::TryFutureExt;
 
 use super::admin::AdminRequest;
 use crate::Node;
@@ -74,5 +75,6 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
 
 /// Lets the admin API answer requests that other nodes pass on.
 pub(crate) fn serve_admin(api: &Api, handlers: &Handlers) {
-    handlers.serve(api, |api, AdminRequest { head, body }| api.handle_peer(head, body));
+    handlers
+        .serve(api, |api, AdminRequest { head, body }| api.handle_peer(head, body).map_err(PeerError::other));
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_cluster::agreed_time::{Reading, agree};
-use chronik_cluster::calls::{Handlers, JsonCall, Method};
+use chronik_cluster::calls::{Handlers, Method, json_call};
 use chronik_cluster::identity::DataDir;
 use chronik_cluster::time_bound::TimeBound;
 use chronik_config::settings;
@@ -54,10 +54,7 @@ struct ClockResponse {
     bound: TimeBound,
 }
 
-impl JsonCall for ClockRequest {
-    const METHOD: Method = Method::Clock;
-    type Reply = ClockResponse;
-}
+json_call!(Method::Clock, ClockRequest => ClockResponse);
 
 /// How the agreed time relates to this machine's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

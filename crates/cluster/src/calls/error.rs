@@ -1,67 +1,103 @@
 //! Why a call failed.
 //!
-//! Must never: change a text in this module. Errors travel as text, and released nodes compare it.
+//! A peer's error travels as text. Only `PeerError`'s `Display` writes that text, and only [`PeerError::decode`] reads
+//! it.
+//!
+//! Must never: change a marker. Released nodes send and compare them.
 
-use serde::{Deserialize, Serialize};
+use std::fmt::Display;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::CodecError;
 use chronik_metadata::BrokerId;
 use chronik_raft::transport::LinkError;
 
 const NOT_LEADER: &str = "its leader has changed";
 const LEADER_MOVED: &str = "a partition has just changed its leader: try again";
-const NO_HANDLER: &str = "no handler for method";
-/// Part of serde's message.
-const UNKNOWN_VARIANT: &str = "unknown variant";
+const NO_HANDLER: &str = "no handler for method ";
+const MALFORMED: &str = "a malformed call: ";
+/// Separates a node from its error. A relay passes the error on in that form.
+const REJECTED: &str = " rejected the request: ";
 
-/// An error that the called node reports. Its encoding is its text, which only this type interprets.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
-#[serde(from = "String", into = "String")]
+/// An error that a handler returns, and that the called node reports.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PeerError {
     /// The node does not lead the partition, and has changed nothing.
-    #[error("{}", NOT_LEADER)]
+    #[error("{NOT_LEADER}")]
     NotLeader,
     /// Like `NotLeader`, in the response to an undeletion.
-    #[error("{}", LEADER_MOVED)]
+    #[error("{LEADER_MOVED}")]
     LeaderMoved,
-    /// The node is starting, or its version lacks the method.
-    #[error("{0}")]
-    NoHandler(String),
-    /// The node's version has the method, but lacks this kind of request.
-    #[error("{0}")]
-    UnknownRequest(String),
-    /// Any other failure, including that of a relay. The request may have been carried out.
+    /// The node is starting, or its version lacks this method.
+    #[error("{NO_HANDLER}{0}: the node is starting or runs an older version")]
+    NoHandler(u32),
+    /// The node cannot decode the request, usually because its version lacks this kind of request.
+    #[error("{MALFORMED}{0}")]
+    Malformed(String),
+    /// The node has relayed the request to this node, which reports the error.
+    #[error("node {0}{REJECTED}{1}")]
+    Relayed(BrokerId, Box<Self>),
+    /// Any other failure. The request may have been carried out.
     #[error("{0}")]
     Other(String),
 }
 
 impl PeerError {
-    pub(super) fn no_handler(method: u32) -> Self {
-        Self::NoHandler(format!("{NO_HANDLER} {method}: the node is starting or runs an older version"))
+    /// A failure that callers only show.
+    pub fn other(cause: impl Display) -> Self {
+        Self::Other(cause.to_string())
     }
-}
 
-impl From<String> for PeerError {
-    fn from(text: String) -> Self {
-        match text.as_str() {
+    /// Reads what a node has sent. A marker counts only at the start, because the rest may quote any name.
+    fn decode(text: &str) -> Self {
+        let direct = |text: &str| match text {
             NOT_LEADER => Self::NotLeader,
             LEADER_MOVED => Self::LeaderMoved,
-            // A relay puts its own words first.
-            _ if text.contains(NO_HANDLER) => Self::NoHandler(text),
-            _ if text.contains(UNKNOWN_VARIANT) => Self::UnknownRequest(text),
-            _ => Self::Other(text),
+            _ if let Some(cause) = text.strip_prefix(MALFORMED) => Self::Malformed(cause.to_owned()),
+            _ => {
+                let method =
+                    text.strip_prefix(NO_HANDLER).and_then(|rest| rest.split_once(':')?.0.parse().ok());
+                method.map_or_else(|| Self::other(text), Self::NoHandler)
+            }
+        };
+        let relayed = text.strip_prefix("node ").and_then(|rest| rest.split_once(REJECTED));
+        relayed
+            .and_then(|(node, cause)| Some(Self::Relayed(node.parse().ok()?, direct(cause).into())))
+            .unwrap_or_else(|| direct(text))
+    }
+
+    fn allows_retry(&self, is_idempotent: bool) -> bool {
+        match self {
+            Self::NotLeader | Self::LeaderMoved | Self::NoHandler(_) => true,
+            Self::Malformed(_) => false,
+            Self::Relayed(_, error) => error.allows_retry(is_idempotent),
+            Self::Other(_) => is_idempotent,
         }
     }
 }
 
 impl From<&str> for PeerError {
-    fn from(text: &str) -> Self {
-        text.to_owned().into()
+    fn from(cause: &str) -> Self {
+        Self::other(cause)
     }
 }
 
-impl From<PeerError> for String {
-    fn from(error: PeerError) -> Self {
-        error.to_string()
+impl From<anyhow::Error> for PeerError {
+    fn from(cause: anyhow::Error) -> Self {
+        Self::other(cause)
+    }
+}
+
+impl Serialize for PeerError {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for PeerError {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(|text| Self::decode(&text))
     }
 }
 
@@ -84,7 +120,7 @@ pub enum CallError {
     #[error("node {0} did not confirm that it leads the partition")]
     Omitted(BrokerId),
     /// The node responded with an error.
-    #[error("node {0} rejected the request: {1}")]
+    #[error("node {0}{REJECTED}{1}")]
     Peer(BrokerId, PeerError),
     /// The request cannot be encoded, or the response cannot be decoded.
     #[error("cannot encode or decode the call: {0}")]
@@ -95,15 +131,17 @@ impl CallError {
     /// Whether the request may be sent again. After an unknown outcome, only an idempotent one may.
     pub(super) fn allows_retry(&self, is_idempotent: bool) -> bool {
         match self {
-            Self::NoLeader
-            | Self::Unreachable(_)
-            | Self::Peer(_, PeerError::NotLeader | PeerError::LeaderMoved | PeerError::NoHandler(_)) => true,
-            Self::Interrupted(_)
-            | Self::TimedOut(_)
-            | Self::Omitted(_)
-            | Self::Peer(_, PeerError::Other(_)) => is_idempotent,
-            Self::Peer(_, PeerError::UnknownRequest(_)) | Self::Malformed(_) => false,
+            Self::NoLeader | Self::Unreachable(_) => true,
+            Self::Interrupted(_) | Self::TimedOut(_) | Self::Omitted(_) => is_idempotent,
+            Self::Peer(_, error) => error.allows_retry(is_idempotent),
+            Self::Malformed(_) => false,
         }
+    }
+}
+
+impl From<CodecError> for CallError {
+    fn from(error: CodecError) -> Self {
+        Self::Malformed(error.to_string())
     }
 }
 
@@ -112,7 +150,7 @@ impl From<LinkError> for CallError {
         match error {
             LinkError::Down(node) => Self::Unreachable(node),
             LinkError::Broken(node) | LinkError::Silent(node) => Self::Interrupted(node),
-            LinkError::Refused(node, text) => Self::Peer(node, text.into()),
+            LinkError::Refused(node, text) => Self::Peer(node, PeerError::decode(&text)),
         }
     }
 }
@@ -122,20 +160,38 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_texts_of_released_nodes_are_decoded_and_sent_unchanged() {
+    fn the_texts_of_version_2_6_are_decoded_and_sent_unchanged() {
+        // That version finds "no handler for method" and "unknown variant" anywhere in a text.
         let no_handler = "no handler for method 70: the node is starting or runs an older version";
-        let relayed =
-            "node 3 rejected the request: a malformed call: unknown variant `Unread`, expected `List`";
-        for (text, error) in [
-            ("its leader has changed", PeerError::NotLeader),
-            ("a partition has just changed its leader: try again", PeerError::LeaderMoved),
-            (no_handler, PeerError::no_handler(70)),
-            (relayed, PeerError::UnknownRequest(relayed.into())),
-            ("its link was deleted", PeerError::Other("its link was deleted".into())),
+        let unknown = "a malformed call: unknown variant `Unread`, expected `List`";
+        let malformed = PeerError::Malformed("unknown variant `Unread`, expected `List`".into());
+        let broken = "the connection to node 3 broke before it responded";
+        for (text, error, retries) in [
+            ("its leader has changed", PeerError::NotLeader, [true, true]),
+            ("a partition has just changed its leader: try again", PeerError::LeaderMoved, [true, true]),
+            (no_handler, PeerError::NoHandler(70), [true, true]),
+            (unknown, malformed, [false, false]),
+            ("its link was deleted", PeerError::other("its link was deleted"), [false, true]),
+            (broken, PeerError::other(CallError::Interrupted(3)), [false, true]),
         ] {
-            let json = serde_json::to_string(text).unwrap();
-            assert_eq!(serde_json::from_str::<PeerError>(&json).unwrap(), error);
-            assert_eq!(serde_json::to_string(&error).unwrap(), json);
+            let relayed = format!("node 3 rejected the request: {text}");
+            for (text, error) in [(text, error.clone()), (&relayed, PeerError::Relayed(3, error.into()))] {
+                let json = serde_json::to_string(text).unwrap();
+                assert_eq!(serde_json::from_str::<PeerError>(&json).unwrap(), error);
+                assert_eq!(serde_json::to_string(&error).unwrap(), json);
+                let received = CallError::from(LinkError::Refused(2, text.into()));
+                assert_eq!([false, true].map(|is_idempotent| received.allows_retry(is_idempotent)), retries);
+                assert_eq!(received, CallError::Peer(2, error));
+            }
+        }
+    }
+
+    #[test]
+    fn a_marker_in_a_quoted_name_has_no_effect() {
+        for name in ["no handler for method 1: x", "unknown variant", "a malformed call: x", NOT_LEADER] {
+            for text in [format!("group {name}"), format!("node x rejected the request: {name}")] {
+                assert_eq!(PeerError::decode(&text), PeerError::Other(text));
+            }
         }
     }
 }

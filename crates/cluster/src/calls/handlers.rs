@@ -8,21 +8,21 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use futures::FutureExt;
+use futures::{FutureExt, TryFutureExt};
 use parking_lot::RwLock;
 
-use super::{Call, Message, PeerError};
+use super::{Call, Message, PeerError, ReplyCodec};
 use chronik_raft::transport::CallHandler;
 use chronik_raft::transport::server::BoxFuture;
 
 /// The entries of a service: for other nodes, and for this one, which encodes nothing.
 struct Handler {
-    remote: Box<dyn Fn(Message) -> BoxFuture<Result<Bytes, String>> + Send + Sync>,
+    remote: Box<dyn Fn(Message) -> BoxFuture<Result<Bytes, PeerError>> + Send + Sync>,
     /// A [`LocalHandler`] of the method's call.
     local: Box<dyn Any + Send + Sync>,
 }
 
-type LocalHandler<C> = Box<dyn Fn(C) -> BoxFuture<Result<<C as Call>::Reply, String>> + Send + Sync>;
+type LocalHandler<C> = Box<dyn Fn(C) -> BoxFuture<Result<<C as Call>::Reply, PeerError>> + Send + Sync>;
 
 /// The services of a node that have started, by method. Cheap to clone.
 #[derive(Clone, Default)]
@@ -37,23 +37,29 @@ impl Handlers {
     where
         S: Clone + Send + Sync + 'static,
         C: Call,
-        A: Future<Output = Result<C::Reply, String>> + Send + 'static,
+        A: Future<Output = Result<C::Reply, PeerError>> + Send + 'static,
     {
         let (service, own) = (service.clone(), service.clone());
         let local: LocalHandler<C> = Box::new(move |call| handle(own.clone(), call).boxed());
         let remote = move |message| match C::decode(message) {
             Ok(call) => {
                 let reply = handle(service.clone(), call);
-                async move { C::encode_reply(reply.await?) }.boxed()
+                async move { C::ReplyCodec::encode(reply.await?).map_err(PeerError::other) }.boxed()
             }
-            Err(error) => std::future::ready(Err(format!("a malformed call: {error}"))).boxed(),
+            Err(error) => std::future::ready(Err(PeerError::Malformed(error.to_string()))).boxed(),
         };
         let handler = Handler { remote: Box::new(remote), local: Box::new(local) };
         self.by_method.write().insert(C::METHOD as u32, Arc::new(handler));
     }
 
+    /// Passes a call of another node to its service.
+    pub(super) fn call_encoded(&self, method: u32, message: Message) -> BoxFuture<Result<Bytes, PeerError>> {
+        let handler = self.by_method.read().get(&method).cloned();
+        handler.map_or_else(|| unhandled(method), |handler| (handler.remote)(message))
+    }
+
     /// Passes a call of this node to its service.
-    pub(super) fn call_locally<C: Call>(&self, call: C) -> BoxFuture<Result<C::Reply, String>> {
+    pub(super) fn call_locally<C: Call>(&self, call: C) -> BoxFuture<Result<C::Reply, PeerError>> {
         let handler = self.by_method.read().get(&(C::METHOD as u32)).cloned();
         match handler.as_ref().and_then(|handler| handler.local.downcast_ref::<LocalHandler<C>>()) {
             Some(local) => local(call),
@@ -70,13 +76,12 @@ impl CallHandler for Handlers {
         header: Bytes,
         body: Vec<Bytes>,
     ) -> BoxFuture<Result<Bytes, String>> {
-        let handler = self.by_method.read().get(&method).cloned();
-        handler.map_or_else(|| unhandled(method), |handler| (handler.remote)(Message { header, body }))
+        self.call_encoded(method, Message { header, body }).map_err(|error| error.to_string()).boxed()
     }
 }
 
-fn unhandled<T: Send + 'static>(method: u32) -> BoxFuture<Result<T, String>> {
-    std::future::ready(Err(PeerError::no_handler(method).into())).boxed()
+fn unhandled<T: Send + 'static>(method: u32) -> BoxFuture<Result<T, PeerError>> {
+    std::future::ready(Err(PeerError::NoHandler(method))).boxed()
 }
 
 #[cfg(test)]
@@ -84,15 +89,12 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::calls::{JsonCall, Method};
+    use crate::calls::{Method, json_call};
 
     #[derive(Serialize, Deserialize)]
     struct Double(u32);
 
-    impl JsonCall for Double {
-        const METHOD: Method = Method::Past;
-        type Reply = u32;
-    }
+    json_call!(Method::Past, Double => u32);
 
     #[tokio::test]
     async fn a_service_responds_from_the_moment_that_it_has_started() {
@@ -102,7 +104,7 @@ mod tests {
         };
         let past = Method::Past as u32;
         assert!(call(past, "21").await.unwrap_err().starts_with("no handler for method 12"));
-        assert_eq!(handlers.call_locally(Double(21)).await, Err(PeerError::no_handler(past).into()));
+        assert_eq!(handlers.call_locally(Double(21)).await, Err(PeerError::NoHandler(past)));
 
         handlers.serve(&2, |factor: u32, Double(number)| async move { Ok(factor * number) });
         assert_eq!(call(past, "21").await, Ok(Bytes::from_static(b"42")));

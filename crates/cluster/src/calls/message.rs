@@ -15,7 +15,21 @@ pub struct Message {
     pub body: Vec<Bytes>,
 }
 
-/// A request that one node makes of another. The errors are the reason why something cannot be encoded or decoded.
+/// Why a request or a reply cannot be encoded or decoded.
+#[derive(Debug, thiserror::Error)]
+pub enum CodecError {
+    /// The JSON does not fit the type.
+    #[error(transparent)]
+    Json(#[from] serde_json::Error),
+    /// The bytes end before the last field.
+    #[error(transparent)]
+    Truncated(#[from] bytes::TryGetError),
+    /// The message breaks a rule of its call.
+    #[error("{0}")]
+    Invalid(&'static str),
+}
+
+/// A request that one node makes of another. [`json_call!`](crate::json_call) implements it for most requests.
 ///
 /// Nodes of the previous version encode and decode in the same way: every new field needs a default.
 pub trait Call: Sized + Send + 'static {
@@ -23,59 +37,90 @@ pub trait Call: Sized + Send + 'static {
     const METHOD: Method;
     /// The type of the reply.
     type Reply: Send + 'static;
+    /// How the reply is written.
+    type ReplyCodec: ReplyCodec<Self::Reply>;
 
     /// Writes the request.
-    fn encode(self) -> Result<Message, String>;
+    fn encode(self) -> Result<Message, CodecError>;
     /// Reads the request.
-    fn decode(message: Message) -> Result<Self, String>;
+    fn decode(message: Message) -> Result<Self, CodecError>;
+}
+
+/// An encoding of replies of type `T`.
+pub trait ReplyCodec<T> {
     /// Writes the reply.
-    fn encode_reply(reply: Self::Reply) -> Result<Bytes, String>;
+    fn encode(reply: T) -> Result<Bytes, CodecError>;
     /// Reads the reply.
-    fn decode_reply(reply: Bytes) -> Result<Self::Reply, String>;
+    fn decode(reply: Bytes) -> Result<T, CodecError>;
 }
 
-/// A [`Call`] of which request and reply are JSON.
-pub trait JsonCall: Serialize + DeserializeOwned + Send + 'static {
-    /// See [`Call::METHOD`].
-    const METHOD: Method;
-    /// See [`Call::Reply`].
-    type Reply: Serialize + DeserializeOwned + Send + 'static;
-}
+/// The reply is written as JSON.
+pub struct Json;
 
-impl<C: JsonCall> Call for C {
-    const METHOD: Method = C::METHOD;
-    type Reply = <C as JsonCall>::Reply;
-
-    fn encode(self) -> Result<Message, String> {
-        Ok(Message { header: write_json(&self)?, body: Vec::new() })
-    }
-
-    fn decode(message: Message) -> Result<Self, String> {
-        // A request without content may come as an empty header.
-        read_json(if message.header.is_empty() { b"null" } else { &message.header })
-    }
-
-    fn encode_reply(reply: Self::Reply) -> Result<Bytes, String> {
+impl<T: Serialize + DeserializeOwned> ReplyCodec<T> for Json {
+    fn encode(reply: T) -> Result<Bytes, CodecError> {
         write_json(&reply)
     }
 
-    fn decode_reply(reply: Bytes) -> Result<Self::Reply, String> {
+    fn decode(reply: Bytes) -> Result<T, CodecError> {
         read_json(&reply)
     }
 }
 
+/// The reply is sent as it is: its bytes, or none for `()`.
+pub struct Raw;
+
+impl ReplyCodec<Bytes> for Raw {
+    fn encode(reply: Bytes) -> Result<Bytes, CodecError> {
+        Ok(reply)
+    }
+
+    fn decode(reply: Bytes) -> Result<Bytes, CodecError> {
+        Ok(reply)
+    }
+}
+
+impl ReplyCodec<()> for Raw {
+    fn encode((): ()) -> Result<Bytes, CodecError> {
+        Ok(Bytes::new())
+    }
+
+    fn decode(_: Bytes) -> Result<(), CodecError> {
+        Ok(())
+    }
+}
+
+/// Implements [`Call`] for a request that is written as JSON: `json_call!(Method::Echo, Request => Reply)`. The reply
+/// is JSON too, unless a [`ReplyCodec`] follows.
+#[macro_export]
+macro_rules! json_call {
+    ($method:expr, $request:ty => $reply:ty) => {
+        $crate::json_call!($method, $request => $reply, $crate::calls::Json);
+    };
+    ($method:expr, $request:ty => $reply:ty, $codec:ty) => {
+        impl $crate::calls::Call for $request {
+            const METHOD: $crate::calls::Method = $method;
+            type Reply = $reply;
+            type ReplyCodec = $codec;
+
+            fn encode(self) -> Result<$crate::calls::Message, $crate::calls::CodecError> {
+                Ok($crate::calls::Message { header: $crate::calls::write_json(&self)?, body: Vec::new() })
+            }
+
+            fn decode(message: $crate::calls::Message) -> Result<Self, $crate::calls::CodecError> {
+                // A request without content may come as an empty header.
+                $crate::calls::read_json(if message.header.is_empty() { b"null" } else { &message.header })
+            }
+        }
+    };
+}
+
 /// Encodes a value as JSON.
-///
-/// # Errors
-/// Why the value cannot be encoded.
-pub fn write_json(value: &impl Serialize) -> Result<Bytes, String> {
-    serde_json::to_vec(value).map(Bytes::from).map_err(|error| error.to_string())
+pub fn write_json(value: &impl Serialize) -> Result<Bytes, CodecError> {
+    Ok(serde_json::to_vec(value)?.into())
 }
 
 /// Decodes a value from JSON.
-///
-/// # Errors
-/// Why the value cannot be decoded.
-pub fn read_json<T: DeserializeOwned>(json: &[u8]) -> Result<T, String> {
-    serde_json::from_slice(json).map_err(|error| error.to_string())
+pub fn read_json<T: DeserializeOwned>(json: &[u8]) -> Result<T, CodecError> {
+    Ok(serde_json::from_slice(json)?)
 }

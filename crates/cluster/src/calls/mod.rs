@@ -1,7 +1,7 @@
 //! Calls: requests that one node makes of another.
 //!
 //! A call's type defines its request, method and response type ([`Call`]). A [`Caller`] sends the call, and
-//! the other node's [`Handlers`] dispatch it to a service. Most calls are JSON ([`JsonCall`]); those that
+//! the other node's [`Handlers`] dispatch it to a service. Most calls are JSON ([`json_call!`]); those that
 //! carry records or are sent every second have their own encoding.
 //!
 //! A call goes to named nodes or to the [`leaders`] of partitions, and this node may be among them. Its
@@ -27,10 +27,11 @@ use chronik_raft::METADATA_GROUP;
 use chronik_raft::liveness::Liveness;
 use chronik_raft::transport::{Class, Dialer, LinkError, Peers, wire, wire::envelope::Body};
 
+pub use crate::json_call;
 pub use error::{CallError, PeerError};
 pub use handlers::Handlers;
 pub use leaders::{LeaderCall, Timeouts};
-pub use message::{Call, JsonCall, Message, read_json, write_json};
+pub use message::{Call, CodecError, Json, Message, Raw, ReplyCodec, read_json, write_json};
 use relay::Relayed;
 pub use responses::Responses;
 
@@ -252,9 +253,7 @@ impl Caller {
         let sent = self.send(node, C::METHOD, call.encode());
         async move {
             match sent?.await {
-                Ok(Ok(Body::CallReply(reply))) => {
-                    C::decode_reply(reply.payload).map_err(CallError::Malformed)
-                }
+                Ok(Ok(Body::CallReply(reply))) => Ok(C::ReplyCodec::decode(reply.payload)?),
                 Ok(Ok(_)) => Err(CallError::Malformed("not a reply to a call".into())),
                 Ok(Err(e)) => Err(e.into()),
                 Err(_) => Err(CallError::Interrupted(node)),
@@ -270,9 +269,7 @@ impl Caller {
         timeout: Duration,
     ) -> impl Future<Output = Result<C::Reply, CallError>> + Send + use<C> {
         let reply = if node == self.me() {
-            Either::Left(
-                self.handlers.call_locally(call).map_err(move |text| CallError::Peer(node, text.into())),
-            )
+            Either::Left(self.handlers.call_locally(call).map_err(move |error| CallError::Peer(node, error)))
         } else {
             Either::Right(self.call(node, call))
         };
@@ -295,9 +292,9 @@ impl Caller {
         &self,
         node: i32,
         method: Method,
-        encoded: Result<Message, String>,
+        encoded: Result<Message, CodecError>,
     ) -> Result<oneshot::Receiver<Result<Body, LinkError>>, CallError> {
-        let message = encoded.map_err(CallError::Malformed)?;
+        let message = encoded?;
         let link = self.peers.link(node, method.class()).ok_or(CallError::Unreachable(node))?;
         if method.may_be_relayed() && !link.accepts_calls() {
             let direct = Some(node).filter(|node| self.liveness.is_reachable(*node));

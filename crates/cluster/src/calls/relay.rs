@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{Call, Caller, Handlers, Message, Method, read_json, write_json};
-use chronik_raft::transport::CallHandler;
+use super::{
+    Call, CallError, Caller, CodecError, Handlers, Message, Method, PeerError, Raw, read_json, write_json,
+};
 
 /// A call inside another one. The reply is that of the inner call.
 #[derive(Debug, Serialize, Deserialize)]
@@ -23,25 +24,22 @@ pub(super) struct Relayed {
 impl Call for Relayed {
     const METHOD: Method = Method::Relay;
     type Reply = Bytes;
+    type ReplyCodec = Raw;
 
-    fn encode(self) -> Result<Message, String> {
+    fn encode(self) -> Result<Message, CodecError> {
         let header = write_json(&self)?;
         Ok(Message { header, body: [self.message.header].into_iter().chain(self.message.body).collect() })
     }
 
-    fn decode(outer: Message) -> Result<Self, String> {
+    fn decode(outer: Message) -> Result<Self, CodecError> {
         let mut parts = outer.body.into_iter();
         let message = Message { header: parts.next().unwrap_or_default(), body: parts.collect() };
         let call = Self { message, ..read_json(&outer.header)? };
-        if call.method == Method::Relay as u32 { Err("a call is relayed only once".into()) } else { Ok(call) }
-    }
-
-    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
+        if call.method == Method::Relay as u32 {
+            Err(CodecError::Invalid("a call is relayed only once"))
+        } else {
+            Ok(call)
+        }
     }
 }
 
@@ -51,11 +49,13 @@ impl Handlers {
         let service = (self.clone(), caller.clone(), runtime.clone());
         self.serve(&service, |(handlers, caller, runtime), call: Relayed| async move {
             if call.to != caller.me() {
-                return caller.call(call.to, call).await.map_err(|error| error.to_string());
+                return caller.call(call.to, call).await.map_err(|error| match error {
+                    CallError::Peer(node, error) => PeerError::Relayed(node, error.into()),
+                    error => PeerError::other(error),
+                });
             }
-            let Relayed { from, method, message: Message { header, body }, .. } = call;
-            let reply = runtime.spawn(async move { handlers.call(from, method, header, body).await });
-            AbortOnDropHandle::new(reply).await.map_err(|error| error.to_string())?
+            let reply = runtime.spawn(async move { handlers.call_encoded(call.method, call.message).await });
+            AbortOnDropHandle::new(reply).await.map_err(PeerError::other)?
         });
     }
 }

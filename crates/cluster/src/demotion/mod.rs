@@ -25,7 +25,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use self::judge::{INTERVAL, Judge, Sample, State};
 use crate::MetadataLog;
 use crate::automation::{Automation, Notice, Stage};
-use crate::calls::{Caller, Handlers, JsonCall, Method};
+use crate::calls::{Caller, Handlers, Method, json_call};
 use crate::live_config::LiveConfig;
 
 /// The number of intervals over which commits are measured.
@@ -35,10 +35,7 @@ const WINDOW: usize = 5;
 #[derive(Debug, Serialize, Deserialize)]
 struct Echo;
 
-impl JsonCall for Echo {
-    const METHOD: Method = Method::Echo;
-    type Reply = ();
-}
+json_call!(Method::Echo, Echo => ());
 
 /// Responds to the nodes that measure their round trips.
 pub fn serve_echo(handlers: &Handlers) {

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use tracing::{debug, info};
 
 use super::Maintenance;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_cluster::{expiry_ms, now_ms};
 use chronik_log::Cleaning;
@@ -64,10 +64,7 @@ pub struct CleanedLogRequest {
     replica: Replica,
 }
 
-impl JsonCall for CleanedLogRequest {
-    const METHOD: Method = Method::Cleaned;
-    type Reply = CleanedLog;
-}
+json_call!(Method::Cleaned, CleanedLogRequest => CleanedLog);
 
 /// Cleaning may take hours, so the requests of the leaders have a task of their own.
 pub(super) fn start_tasks(maintenance: &Arc<Maintenance>) {
@@ -225,16 +222,17 @@ impl Maintenance {
     }
 
     /// Answers the leader of a partition.
-    pub fn report_cleaned(self: Arc<Self>, question: CleanedLogRequest) -> Ready<Result<CleanedLog, String>> {
+    pub fn report_cleaned(
+        self: Arc<Self>,
+        question: CleanedLogRequest,
+    ) -> Ready<Result<CleanedLog, PeerError>> {
         let CleanedLogRequest { group, replica } = question;
         let partition = self.context.partitions.get(group);
         let is_meant = |partition: &Arc<LivePartition>| {
             partition.group().is_some_and(|group| group.me() == raft_id(replica))
         };
         let progress = partition.filter(is_meant).and_then(|partition| self.progress(&partition));
-        ready(
-            progress.ok_or_else(|| "the replica does not run on this node, or was never cleaned".to_owned()),
-        )
+        ready(progress.ok_or_else(|| "the replica does not run on this node, or was never cleaned".into()))
     }
 
     /// Rewrites the compacted prefix if this node leads and that is worthwhile, and purges what a prefix replaces.

@@ -44,7 +44,7 @@ use tracing::{error, warn};
 
 use super::Maintenance;
 use chronik_admin_types::v1::Difference;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_cluster::now_ms;
 use chronik_cluster::view::{raft_id, replica};
 use chronik_config::settings;
@@ -101,10 +101,7 @@ pub struct ChecksumRequest {
     clean: Option<CleanRange>,
 }
 
-impl JsonCall for ChecksumRequest {
-    const METHOD: Method = Method::Scrub;
-    type Reply = ChecksumResponse;
-}
+json_call!(Method::Scrub, ChecksumRequest => ChecksumResponse);
 
 /// Notifies a node of a group's scrub state.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -116,10 +113,7 @@ pub struct ScrubUpdate {
     state: ScrubState,
 }
 
-impl JsonCall for ScrubUpdate {
-    const METHOD: Method = Method::Scrubbed;
-    type Reply = ();
-}
+json_call!(Method::Scrubbed, ScrubUpdate => ());
 
 pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
     let mut config = maintenance.context.live_config.changes();
@@ -381,12 +375,12 @@ impl Maintenance {
     pub async fn scrub_for_peer(
         self: Arc<Self>,
         question: ChecksumRequest,
-    ) -> Result<ChecksumResponse, String> {
-        self.local_checksums(question).await.ok_or_else(|| "the replica does not run on this node".to_owned())
+    ) -> Result<ChecksumResponse, PeerError> {
+        self.local_checksums(question).await.ok_or_else(|| "the replica does not run on this node".into())
     }
 
     /// Takes in what the leader of a group has found out.
-    pub fn learn_from_peer(self: Arc<Self>, news: ScrubUpdate) -> Ready<Result<(), String>> {
+    pub fn learn_from_peer(self: Arc<Self>, news: ScrubUpdate) -> Ready<Result<(), PeerError>> {
         self.take_in(news);
         ready(Ok(()))
     }

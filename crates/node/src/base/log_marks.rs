@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::v1::Hazards;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_history::exact::{LogMarks, TopicMarks};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -27,11 +27,7 @@ const CONFIRM_TIMEOUT: Duration = Duration::from_millis(1_500);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LogMarksRequest(Vec<GroupId>);
 
-impl JsonCall for LogMarksRequest {
-    const METHOD: Method = Method::LogMarks;
-    type Reply = Vec<(GroupId, LogMarks)>;
-}
-
+json_call!(Method::LogMarks, LogMarksRequest => Vec<(GroupId, LogMarks)>);
 impl LeaderCall for LogMarksRequest {}
 
 /// The present marks of a replica.
@@ -67,7 +63,7 @@ impl Context {
     pub async fn report_log_marks(
         self: Arc<Self>,
         LogMarksRequest(groups): LogMarksRequest,
-    ) -> Result<Vec<(GroupId, LogMarks)>, String> {
+    ) -> Result<Vec<(GroupId, LogMarks)>, PeerError> {
         let confirm = |group| timeout(CONFIRM_TIMEOUT, self.confirmed_leader(group));
         let led = join_all(groups.into_iter().map(confirm)).await.into_iter().flatten().flatten();
         Ok(led.map(|partition| (partition.id(), marks_of(&partition))).collect())

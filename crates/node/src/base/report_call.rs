@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use prost::Message;
 
-use chronik_cluster::calls::{self, Call, Caller, Method};
+use chronik_cluster::calls::{self, Call, Caller, CodecError, Method, Raw};
 use chronik_metadata::BrokerId;
 use chronik_status::{NodeReport, NodeReportRequest};
 
@@ -15,22 +15,15 @@ impl Call for NodeReportCall {
     /// An encoded [`chronik_status::NodeReport`]. It is encoded and decoded where the CPU time for that is
     /// counted.
     type Reply = Bytes;
+    type ReplyCodec = Raw;
 
-    fn encode(self) -> Result<calls::Message, String> {
+    fn encode(self) -> Result<calls::Message, CodecError> {
         Ok(calls::Message { header: self.0.encode_to_vec().into(), body: Vec::new() })
     }
 
     /// A request that cannot be decoded counts as a request for everything.
-    fn decode(message: calls::Message) -> Result<Self, String> {
+    fn decode(message: calls::Message) -> Result<Self, CodecError> {
         Ok(Self(NodeReportRequest::decode(message.header).unwrap_or_default()))
-    }
-
-    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
     }
 }
 

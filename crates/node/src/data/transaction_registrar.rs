@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 use super::recovered_producers::RecoveredProducers;
 use crate::base::context::Context;
 use crate::base::errors::from_code;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, Timeouts, json_call};
 use chronik_coordinator::partition_for;
 use chronik_coordinator::transactions::{PATIENCE, Protocol};
 use chronik_kafka::backend::InTransaction;
@@ -49,11 +49,7 @@ pub struct Register {
     pub(crate) groups: Vec<GroupId>,
 }
 
-impl JsonCall for Register {
-    const METHOD: Method = Method::Register;
-    type Reply = Result<i64, i16>;
-}
-
+json_call!(Method::Register, Register => Result<i64, i16>);
 impl LeaderCall for Register {}
 
 type Waiting = (GroupId, oneshot::Sender<Result<i64, ResponseError>>);

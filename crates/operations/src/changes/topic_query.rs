@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::TopicClient;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
+use chronik_cluster::calls::{LeaderCall, Method, json_call};
 use chronik_metadata::BrokerId;
 use chronik_raft::GroupId;
 use serde::{Deserialize, Serialize};
@@ -49,11 +49,7 @@ pub enum TopicReply {
     AllClients { recent: Vec<(Uuid, TopicClient)>, connected: Vec<TopicClient>, is_incomplete: bool },
 }
 
-impl JsonCall for TopicQuery {
-    const METHOD: Method = Method::Effect;
-    type Reply = TopicReply;
-}
-
+json_call!(Method::Effect, TopicQuery => TopicReply);
 impl LeaderCall for TopicQuery {}
 
 /// The records of one partition that are deleted: those from the log start offset up to `until`, which is excluded.

@@ -14,7 +14,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_metadata::BrokerId;
 use chronik_partition::{LivePartition, PartitionMachine};
 use chronik_raft::{GroupId, Groups};
@@ -70,10 +70,7 @@ pub(super) type Prefix = (GroupId, Option<u64>);
 #[derive(Debug, Serialize, Deserialize)]
 pub struct FingerprintRequest(BTreeSet<Prefix>);
 
-impl JsonCall for FingerprintRequest {
-    const METHOD: Method = Method::Fingerprints;
-    type Reply = Vec<(Prefix, Fingerprint)>;
-}
+json_call!(Method::Fingerprints, FingerprintRequest => Vec<(Prefix, Fingerprint)>);
 
 impl Placement {
     /// Returns the fingerprints of those prefixes that their nodes have and can read.
@@ -97,7 +94,7 @@ impl Placement {
     pub async fn report_fingerprints(
         self: Arc<Self>,
         FingerprintRequest(prefixes): FingerprintRequest,
-    ) -> Result<Vec<(Prefix, Fingerprint)>, String> {
+    ) -> Result<Vec<(Prefix, Fingerprint)>, PeerError> {
         let (groups, max_bytes) = (self.context.groups.clone(), MAX_BYTES / prefixes.len().max(1) as u64);
         let read = move |(group, index): Prefix| {
             let last = index.or_else(|| groups.committed_index(group))?;
@@ -106,7 +103,7 @@ impl Placement {
             Some(((group, index), Fingerprint { no_tombstones, ..fingerprint }))
         };
         let found = blocking::run(move || prefixes.into_iter().filter_map(read).collect()).await;
-        found.ok_or_else(|| "the node is stopping".to_owned())
+        found.ok_or_else(|| "the node is stopping".into())
     }
 }
 

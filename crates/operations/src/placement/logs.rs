@@ -12,7 +12,7 @@ use futures::future::{Ready, ready};
 use serde::{Deserialize, Serialize};
 
 use super::Placement;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_cluster::view::{raft_id, replica};
 use chronik_log::ProducerEpoch;
 use chronik_metadata::{BrokerId, Replica};
@@ -42,10 +42,7 @@ pub struct Log {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LogsRequest(Vec<GroupId>);
 
-impl JsonCall for LogsRequest {
-    const METHOD: Method = Method::Logs;
-    type Reply = Vec<Log>;
-}
+json_call!(Method::Logs, LogsRequest => Vec<Log>);
 
 /// The logs of the nodes that have answered, by group.
 pub(crate) type Logs = BTreeMap<BrokerId, HashMap<GroupId, Log>>;
@@ -60,7 +57,10 @@ impl Placement {
     }
 
     /// Reports this node's logs.
-    pub fn report_logs(self: Arc<Self>, LogsRequest(groups): LogsRequest) -> Ready<Result<Vec<Log>, String>> {
+    pub fn report_logs(
+        self: Arc<Self>,
+        LogsRequest(groups): LogsRequest,
+    ) -> Ready<Result<Vec<Log>, PeerError>> {
         let known: HashSet<GroupId> = self.context.groups.wal().groups().into_iter().collect();
         ready(Ok(groups
             .into_iter()

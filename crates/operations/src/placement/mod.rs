@@ -24,6 +24,7 @@ mod tests;
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
+use chronik_cluster::calls::PeerError;
 use chronik_status::ClusterSnapshot;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -64,15 +65,15 @@ impl Placement {
     }
 
     /// This node's part of the reports, for another node.
-    pub async fn report(self: Arc<Self>, ReportRequest: ReportRequest) -> Result<Report, String> {
+    pub async fn report(self: Arc<Self>, ReportRequest: ReportRequest) -> Result<Report, PeerError> {
         let report = reports::local(&self.context.groups, &self.context.metadata.image(), &self.loads).await;
-        report.ok_or_else(|| "the node is stopping".to_owned())
+        report.ok_or_else(|| "the node is stopping".into())
     }
 
     /// Responds to the controller's request for the usage of this node's disk.
-    pub async fn report_disk_usage(self: Arc<Self>, _: DiskUsageRequest) -> Result<DiskUsage, String> {
+    pub async fn report_disk_usage(self: Arc<Self>, _: DiskUsageRequest) -> Result<DiskUsage, PeerError> {
         let Context { groups, metadata, .. } = &*self.context;
         let usage = disk_usage::local(groups, &metadata.image()).await;
-        usage.ok_or_else(|| "the disk's usage cannot be measured".to_owned())
+        usage.ok_or_else(|| "the disk's usage cannot be measured".into())
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::Placement;
 use chronik_admin_types::v1::Object;
-use chronik_cluster::calls::{Call, Message, Method};
+use chronik_cluster::calls::{Call, CodecError, Message, Method, PeerError, Raw};
 use chronik_cluster::view::raft_id;
 use chronik_history::{Consequences, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
@@ -40,29 +40,22 @@ pub struct HandOver {
 impl Call for HandOver {
     const METHOD: Method = Method::HandOver;
     type Reply = ();
+    type ReplyCodec = Raw;
 
-    fn encode(self) -> Result<Message, String> {
+    fn encode(self) -> Result<Message, CodecError> {
         let mut header = self.group.to_be_bytes().to_vec();
         header.extend(self.transferee.map(BrokerId::to_be_bytes).into_iter().flatten());
         Ok(Message { header: header.into(), body: Vec::new() })
     }
 
-    fn decode(message: Message) -> Result<Self, String> {
-        let unreadable = || "the request has no group or no broker id".to_owned();
+    fn decode(message: Message) -> Result<Self, CodecError> {
+        let unreadable = || CodecError::Invalid("the request has no group or no broker id");
         let (group, transferee) = message.header.split_first_chunk().ok_or_else(unreadable)?;
         let transferee = match transferee {
             [] => None,
             transferee => Some(BrokerId::from_be_bytes(transferee.try_into().map_err(|_| unreadable())?)),
         };
         Ok(Self { group: GroupId::from_be_bytes(*group), transferee })
-    }
-
-    fn encode_reply((): ()) -> Result<Bytes, String> {
-        Ok(Bytes::new())
-    }
-
-    fn decode_reply(_reply: Bytes) -> Result<(), String> {
-        Ok(())
     }
 }
 
@@ -197,7 +190,7 @@ impl Placement {
     }
 
     /// Hands a group that this node leads to its replica on the requested broker.
-    pub async fn hand_over_here(self: Arc<Self>, call: HandOver) -> Result<(), String> {
+    pub async fn hand_over_here(self: Arc<Self>, call: HandOver) -> Result<(), PeerError> {
         let broker = call.transferee.or_else(|| self.preferred_replica(call.group).map(RaftNodeId::broker));
         if let Some(group) = self.context.groups.get(call.group)
             && let Some(transferee) = group.voters().into_iter().find(|voter| Some(voter.broker()) == broker)

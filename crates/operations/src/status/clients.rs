@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use chronik_acl::Authorizer;
 use chronik_admin_types::v1::{ClientActivity, ClientFilter};
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, Method, PeerError, json_call};
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_status::clients::{Clients, Evidence, GroupState, Member};
 use chronik_util::blocking;
@@ -28,10 +28,7 @@ const DEFAULT_LIMIT: usize = 1000;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ClientsRequest(Selection);
 
-impl JsonCall for ClientsRequest {
-    const METHOD: Method = Method::Clients;
-    type Reply = Report;
-}
+json_call!(Method::Clients, ClientsRequest => Report);
 
 impl StatusService {
     /// The clients of the nodes that respond in time.
@@ -123,9 +120,9 @@ impl StatusService {
     }
 
     /// What this node has measured.
-    pub async fn report_clients(self: Arc<Self>, request: ClientsRequest) -> Result<Report, String> {
+    pub async fn report_clients(self: Arc<Self>, request: ClientsRequest) -> Result<Report, PeerError> {
         let report = blocking::compute(move || self.ports.traffic.update_vitals().report(&request.0)).await;
-        report.map(|(report, _)| report).ok_or_else(|| "this node is stopping".to_owned())
+        report.map(|(report, _)| report).ok_or_else(|| "this node is stopping".into())
     }
 }
 

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::StatusService;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
 use chronik_status::hour::DashboardHistory;
@@ -49,10 +49,7 @@ pub(super) struct Memory {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HealthHistoryRequest;
 
-impl JsonCall for HealthHistoryRequest {
-    const METHOD: Method = Method::Past;
-    type Reply = NodeHistory;
-}
+json_call!(Method::Past, HealthHistoryRequest => NodeHistory);
 
 /// A node's measurements.
 #[derive(Debug, Serialize, Deserialize)]
@@ -127,7 +124,7 @@ impl StatusService {
     pub fn report_health_history(
         self: Arc<Self>,
         HealthHistoryRequest: HealthHistoryRequest,
-    ) -> Ready<Result<NodeHistory, String>> {
+    ) -> Ready<Result<NodeHistory, PeerError>> {
         let (samples, id) = (self.past.hour.lock(), self.context.id());
         ready(Ok(NodeHistory { hour: samples.report(id), day: Some(samples.report_day(id)) }))
     }

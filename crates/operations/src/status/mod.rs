@@ -40,6 +40,7 @@ use tokio::time::Instant;
 use crate::placement::Placement;
 use chronik_admin_types::ErrorCode::Unavailable;
 use chronik_backup::Archive;
+use chronik_cluster::calls::PeerError;
 use chronik_links::Links;
 use chronik_maintenance::ScrubStates;
 use chronik_metadata::{BrokerId, compaction};
@@ -306,10 +307,10 @@ impl StatusService {
     pub async fn report_status(
         self: Arc<Self>,
         NodeReportCall(request): NodeReportCall,
-    ) -> Result<Bytes, String> {
+    ) -> Result<Bytes, PeerError> {
         let lags = self.lags_for(&request).await;
         let encoded = blocking::compute(move || self.report_now(&request, lags).encode_to_vec()).await;
-        encoded.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".to_owned())
+        encoded.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".into())
     }
 
     /// This node's own report, and the CPU time that it took; `None` if the node is stopping.

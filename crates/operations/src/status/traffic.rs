@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::UnknownNode;
 use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, Method, PeerError, json_call};
 use chronik_config::settings;
 use chronik_kafka::{ClientBytes, RecordApi};
 use chronik_metadata::{BrokerId, MetadataImage};
@@ -27,10 +27,7 @@ pub struct TrafficRequest {
     topic: Option<String>,
 }
 
-impl JsonCall for TrafficRequest {
-    const METHOD: Method = Method::Traffic;
-    type Reply = Vec<TrafficFlow>;
-}
+json_call!(Method::Traffic, TrafficRequest => Vec<TrafficFlow>);
 
 /// This node's meters, and when they were last updated.
 #[derive(Default)]
@@ -90,15 +87,12 @@ impl StatusService {
     pub async fn report_traffic(
         self: Arc<Self>,
         request: TrafficRequest,
-    ) -> Result<Vec<TrafficFlow>, String> {
+    ) -> Result<Vec<TrafficFlow>, PeerError> {
         let read = move || {
             self.update_traffic();
             self.traffic.lock().meters.flows(request.topic.as_deref())
         };
-        blocking::compute(read)
-            .await
-            .map(|(flows, _)| flows)
-            .ok_or_else(|| "this node is stopping".to_owned())
+        blocking::compute(read).await.map(|(flows, _)| flows).ok_or_else(|| "this node is stopping".into())
     }
 
     pub(super) fn traffic_counters(&self) -> chronik_status::traffic::Counters {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use super::*;
-use crate::calls::{JsonCall, Method};
+use crate::calls::{Method, PeerError, ReplyCodec, json_call, write_json};
 
 /// A node responds with those of the groups that it leads.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -15,10 +15,7 @@ enum Request {
     Write(Vec<GroupId>),
 }
 
-impl JsonCall for Request {
-    const METHOD: Method = Method::Groups;
-    type Reply = Vec<GroupId>;
-}
+json_call!(Method::Groups, Request => Vec<GroupId>);
 
 impl LeaderCall for Request {
     fn is_idempotent(&self) -> bool {
@@ -83,7 +80,7 @@ impl Route for Cluster {
             Request::decode(call.encode().unwrap()).unwrap();
         nodes.calls.push((node, groups.clone()));
         groups.retain(|group| nodes.leaders[group].1 == node);
-        let reply = C::decode_reply(Request::encode_reply(groups).unwrap()).unwrap();
+        let reply = C::ReplyCodec::decode(write_json(&groups).unwrap()).unwrap();
         ready(nodes.failures.get(&node).cloned().map_or(Ok(reply), Err))
     }
 }
@@ -113,7 +110,7 @@ async fn partitions_of_a_dead_node_or_without_a_leader_are_reported_at_the_deadl
 async fn a_write_is_repeated_only_if_it_was_not_carried_out() {
     for (failure, is_repeated) in [
         (CallError::Unreachable(1), true),
-        (CallError::Peer(1, "its leader has changed".into()), true),
+        (CallError::Peer(1, PeerError::NotLeader), true),
         (CallError::Interrupted(1), false),
         (CallError::TimedOut(1), false),
         (CallError::Peer(1, "node 3 became unreachable before it responded".into()), false),

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{GroupPartition, partition_named};
-use chronik_cluster::calls::CALL_TIMEOUT;
 use chronik_cluster::now_ms;
 use chronik_coordinator::{GroupReport, MemberReport};
 use chronik_metadata::{BrokerId, Command, ConsumerEviction, SAFEGUARD_LEVEL};
@@ -18,7 +17,7 @@ use kafka_protocol::error::ResponseError;
 
 use super::ConsumerGroups;
 use super::offsets::stuck_on;
-use super::queries::{GroupQuery, GroupReply};
+use super::requests::{Assessments, Consumers};
 use super::steering::is_paused;
 use crate::base::errors::TIMEOUT;
 
@@ -70,21 +69,14 @@ impl ConsumerGroups {
 
     /// The selected connections of all nodes, and whether every live node has responded.
     async fn fetch_positions(&self, selection: ConsumerSelection) -> (Vec<ConsumerConnection>, bool) {
-        let call = self.context.caller.call_nodes(
-            self.context.members(),
-            GroupQuery::Consumers(selection),
-            CALL_TIMEOUT,
-        );
-        let (replies, missing) = call.await.split();
+        let (replies, missing) = self.query_nodes(self.context.members(), Consumers(selection)).await;
         let mut all = Vec::new();
-        for reply in replies.into_values() {
-            if let GroupReply::Consumers(mut connections, their_ms) = reply {
-                let ahead_ms = now_ms().saturating_sub(their_ms);
-                for connection in &mut connections {
-                    connection.shift(ahead_ms);
-                }
-                all.append(&mut connections);
+        for (mut connections, their_ms) in replies.into_values() {
+            let ahead_ms = now_ms().saturating_sub(their_ms);
+            for connection in &mut connections {
+                connection.shift(ahead_ms);
             }
+            all.append(&mut connections);
         }
         (all, missing.into_iter().all(|node| !self.context.liveness.is_alive(node)))
     }
@@ -107,19 +99,10 @@ impl ConsumerGroups {
     /// The assessments of these coordinators, and the nodes that have returned none.
     pub async fn assessments(
         &self,
-        mut nodes: Vec<BrokerId>,
+        nodes: Vec<BrokerId>,
         group: Option<&str>,
     ) -> (BTreeMap<BrokerId, Vec<Assessment>>, Vec<BrokerId>) {
-        let query = GroupQuery::Assessments(group.map(str::to_owned));
-        let (replies, _missing) =
-            self.context.caller.call_nodes(nodes.clone(), query, CALL_TIMEOUT).await.split();
-        let by_node = replies.into_iter().filter_map(|(node, reply)| match reply {
-            GroupReply::Assessments(all) => Some((node, all)),
-            _ => None,
-        });
-        let by_node: BTreeMap<_, _> = by_node.collect();
-        nodes.retain(|node| !by_node.contains_key(node));
-        (by_node, nodes)
+        self.query_nodes(nodes, Assessments(group.map(str::to_owned))).await
     }
 }
 

@@ -10,7 +10,7 @@ use chronik_raft::GroupId;
 use super::ConsumerGroups;
 use super::lags::Unread;
 use super::offsets::{Bounds, unread};
-use super::queries::{GroupQuery, GroupReply};
+use super::requests::{self, Request};
 
 /// The leaders' reports of the partitions that groups read. A partition without one gets no lag.
 pub(super) struct PartitionStates {
@@ -31,17 +31,14 @@ impl ConsumerGroups {
         let at: BTreeSet<(GroupId, i64)> =
             offsets.filter_map(|(topic, p, offset)| Some((raft_group(image, topic, *p)?, *offset))).collect();
         let read: Vec<GroupId> = at.iter().map(|(group, _)| *group).collect();
-        let (bounds, _unknown) = self.gather_bounds(&read, GroupQuery::Bounds, Timeouts::ONCE).await.split();
+        let (bounds, _unknown) = self.gather_bounds(&read, requests::Bounds, Timeouts::ONCE).await.split();
         let is_behind = |(group, offset): &(GroupId, i64)| {
             bounds.get(group).is_some_and(|known| unread(*offset, known.log_start, known.high_watermark) > 0)
         };
         let behind = at.into_iter().filter(is_behind).map(|at| (at, at.0)).collect();
-        let by_position = |_, _, reply| match reply {
-            GroupReply::Unread(all) => all.into_iter().map(|one| ((one.group, one.offset), one)).collect(),
-            _ => Vec::new(),
-        };
-        let responses =
-            self.context.caller.call_leaders(&behind, Timeouts::ONCE, GroupQuery::Unread, by_position);
+        let by_position =
+            |_, all: Vec<Unread>| all.into_iter().map(|one| ((one.group, one.offset), one)).collect();
+        let responses = self.query_leaders(&behind, Timeouts::ONCE, requests::Unread, by_position);
         let (unread, _unknown) = responses.await.split();
         PartitionStates { bounds, unread }
     }
@@ -52,22 +49,18 @@ impl ConsumerGroups {
         groups: &[GroupId],
         timeouts: Timeouts,
     ) -> Responses<GroupId, Bounds> {
-        self.gather_bounds(groups, GroupQuery::ConfirmedBounds, timeouts).await
+        self.gather_bounds(groups, requests::ConfirmedBounds, timeouts).await
     }
 
-    async fn gather_bounds(
+    async fn gather_bounds<R: Request<Reply = Vec<(GroupId, i64, i64)>>>(
         &self,
         groups: &[GroupId],
-        query: fn(Vec<GroupId>) -> GroupQuery,
+        request: fn(Vec<GroupId>) -> R,
         timeouts: Timeouts,
     ) -> Responses<GroupId, Bounds> {
         let groups = groups.iter().map(|group| (*group, *group)).collect();
         let decode = |(group, log_start, high_watermark)| (group, Bounds { log_start, high_watermark });
-        let by_group = |_, _, reply| match reply {
-            GroupReply::Bounds(all) => all.into_iter().map(decode).collect(),
-            _ => Vec::new(),
-        };
-        self.context.caller.call_leaders(&groups, timeouts, query, by_group).await
+        self.query_leaders(&groups, timeouts, request, |_, all| all.into_iter().map(decode).collect()).await
     }
 
     pub(super) fn bounds_here(&self, groups: &[GroupId]) -> Vec<(GroupId, i64, i64)> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_admin_types::ErrorCode::CoordinatorUnavailable;
 use chronik_cluster::calls::Timeouts;
 use chronik_metadata::CONSUMER_OFFSETS;
@@ -13,9 +14,9 @@ use tracing::warn;
 use uuid::Uuid;
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply};
-use super::revisions::{Offset, OffsetsCall, OffsetsReply};
-use crate::base::errors::{ServiceError, from_code, unavailable};
+use super::requests::{CopyOffsets, FetchOffsets, RegisterShares, Request};
+use super::revisions::Offset;
+use crate::base::errors::{ServiceError, unavailable};
 
 /// How long a coordinator may take to be ready.
 const TIMEOUTS: Timeouts = Timeouts { retry: Duration::from_secs(4), ..Timeouts::DEFAULT };
@@ -29,14 +30,17 @@ impl ConsumerGroups {
         offsets: Vec<Offset>,
         is_last: bool,
     ) -> Result<bool, ServiceError> {
-        let failed = |cause: String| unavailable(CoordinatorUnavailable, cause, "see chronikctl health");
-        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| failed(error.to_string()))?;
-        let query = GroupQuery::CopyOffsets(group.to_owned(), offsets, is_last);
-        match self.query_for_link(group, query).await.map_err(failed)? {
-            GroupReply::Changed => Ok(true),
-            GroupReply::Refused(code) if code == ResponseError::NonEmptyGroup.code() => Ok(false),
-            reply => Err(failed(unexpected(&reply))),
-        }
+        let store = async {
+            self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
+            match self.query_for_link(group, CopyOffsets(group.to_owned(), offsets, is_last)).await? {
+                Ok(()) => Ok(true),
+                Err(ResponseError::NonEmptyGroup) => Ok(false),
+                Err(error) => Err(unexpected(error)),
+            }
+        };
+        store
+            .await
+            .map_err(|cause| unavailable(CoordinatorUnavailable, cause.to_string(), "see chronikctl health"))
     }
 
     /// Makes a share group's coordinator list partitions whose state was imported. An error may pass.
@@ -44,29 +48,24 @@ impl ConsumerGroups {
         &self,
         group: &str,
         partitions: Vec<(Uuid, i32)>,
-    ) -> Result<(), String> {
-        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await.map_err(|error| error.to_string())?;
-        let query = GroupQuery::RegisterShares(group.to_owned(), partitions);
-        match self.query_for_link(group, query).await? {
-            GroupReply::Changed => {}
-            reply => warn!(
+    ) -> anyhow::Result<()> {
+        self.topics.ensure_state_topic(CONSUMER_OFFSETS).await?;
+        if let Err(error) = self.query_for_link(group, RegisterShares(group.to_owned(), partitions)).await? {
+            warn!(
                 group,
                 "the share group is not listed; a consumer group may have its id: {}",
-                unexpected(&reply)
-            ),
+                unexpected(error)
+            );
         }
         Ok(())
     }
 
     /// Returns the offsets that a consumer of the group would get.
-    pub async fn stored_offsets(&self, group: &str) -> Result<Vec<Offset>, String> {
+    pub async fn stored_offsets(&self, group: &str) -> anyhow::Result<Vec<Offset>> {
         if self.context.metadata.image().topic(CONSUMER_OFFSETS).is_none() {
             return Ok(Vec::new());
         }
-        match self.query_for_link(group, GroupQuery::Offsets(group.to_owned(), OffsetsCall::Fetch)).await? {
-            GroupReply::Offsets(OffsetsReply::Fetched(offsets)) => Ok(offsets),
-            reply => Err(unexpected(&reply)),
-        }
+        self.query_for_link(group, FetchOffsets(group.to_owned())).await?.map_err(unexpected)
     }
 
     /// The offsets that consumers can read in those of these partitions whose leaders a quorum confirms.
@@ -78,17 +77,17 @@ impl ConsumerGroups {
             .collect()
     }
 
-    async fn query_for_link(&self, group: &str, query: GroupQuery) -> Result<GroupReply, String> {
-        let reply = self.query_coordinator(group, query, TIMEOUTS).await.ok();
-        let reply =
-            reply.filter(|it| !matches!(it, GroupReply::Refused(code) if from_code(*code).is_retriable()));
-        reply.ok_or_else(|| "it has no coordinator here at present".to_owned())
+    async fn query_for_link<R: Request>(
+        &self,
+        group: &str,
+        request: R,
+    ) -> anyhow::Result<Result<R::Reply, ResponseError>> {
+        let outcome = self.query_coordinator(group, request, TIMEOUTS).await.ok();
+        let outcome = outcome.filter(|it| !it.as_ref().is_err_and(ResponseError::is_retriable));
+        outcome.ok_or_else(|| anyhow!("it has no coordinator here at present"))
     }
 }
 
-fn unexpected(reply: &GroupReply) -> String {
-    match reply {
-        GroupReply::Refused(code) => format!("its coordinator here responds with error {code}"),
-        _ => "its coordinator here returns an invalid response".to_owned(),
-    }
+fn unexpected(error: ResponseError) -> anyhow::Error {
+    anyhow!("its coordinator here responds with error {}", error.code())
 }

@@ -20,6 +20,7 @@ mod offsets;
 mod queries;
 mod readers;
 mod reports;
+mod requests;
 mod reset;
 mod restore;
 mod revisions;

@@ -16,8 +16,9 @@ use chronik_util::units::count;
 
 use super::bounds::raft_group;
 use super::offsets::{Bounds, unread};
-use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator, require_empty};
-use super::revisions::{Offset, OffsetsCall, OffsetsReply};
+use super::queries::{UNTIL_READY, require_empty};
+use super::requests::{Delete, FetchOffsets, Offsets, RevertOffsets, SetStartOffsets};
+use super::revisions::{ChangedOffset, Offset, OffsetsCall, OffsetsReply};
 use super::{ConsumerGroups, visible};
 use crate::base::caller::Caller;
 use crate::base::errors::{
@@ -51,7 +52,7 @@ impl ConsumerGroups {
             return Ok(GroupAnswer { group, message });
         }
         if report.is_share_group {
-            self.change_group(&group, GroupQuery::Delete(group.clone()), caller).await?;
+            self.change_group(&group, Delete(group.clone()), caller).await?;
         } else {
             self.revise(&group, OffsetsCall::Delete, caller, consequences).await?;
         }
@@ -98,8 +99,7 @@ impl ConsumerGroups {
             return self.revise(group, OffsetsCall::Set(offsets), caller, consequences).await;
         }
         let offsets = offsets.into_iter().map(|(topic, partition, offset, _)| (topic, partition, offset));
-        let query = GroupQuery::SetStartOffsets(group.to_owned(), offsets.collect());
-        self.change_group(group, query, caller).await.map(drop)
+        self.change_group(group, SetStartOffsets(group.to_owned(), offsets.collect()), caller).await
     }
 
     pub async fn copy_offsets(
@@ -161,10 +161,8 @@ impl ConsumerGroups {
         let mut offsets = if report.is_share_group {
             finished = Some(self.add_start_offsets(&mut report, topics.as_deref()).await?);
             report.offsets.into_iter().map(|(topic, p, offset)| (topic, p, offset, String::new())).collect()
-        } else if let OffsetsReply::Fetched(offsets) = self.call(source, OffsetsCall::Fetch, caller).await? {
-            offsets
         } else {
-            return Err(no_coordinator());
+            self.change_group(source, FetchOffsets(source.to_owned()), caller).await?
         };
         offsets.retain(|(topic, ..)| caller.sees_topic(topic));
         let nothing = |place: &str| {
@@ -199,13 +197,13 @@ impl ConsumerGroups {
             return Err(topic_replaced(&image, &gone.topic));
         }
         self.find_group(group, UNTIL_READY).await?;
-        let call = OffsetsCall::Revert { revision: revision.clone(), dry_run };
-        let reverted = match self.call(group, call, caller).await? {
-            OffsetsReply::Revised(reverted) if reverted.topics.is_empty() => {
+        let request = RevertOffsets { revision: revision.clone(), dry_run };
+        let reverted = match self.change_group(group, request, caller).await? {
+            Ok(reverted) if reverted.topics.is_empty() => {
                 return Err(already_undone(&format!("group {}", shortened(group))));
             }
-            OffsetsReply::Revised(reverted) => reverted,
-            OffsetsReply::ChangedSince { partition, expected, found } => {
+            Ok(reverted) => reverted,
+            Err(ChangedOffset { partition, expected, found }) => {
                 let (expected, found) = (offset_text(expected.as_ref()), offset_text(found.as_ref()));
                 let detail = if expected == found {
                     format!("the metadata of the offset of {partition} has changed since")
@@ -214,7 +212,6 @@ impl ConsumerGroups {
                 };
                 return Err(conflict(ChangedSince, detail, "use chronikctl group reset-offsets"));
             }
-            OffsetsReply::Fetched(_) | OffsetsReply::Subscribed => return Err(no_coordinator()),
         };
         let changes = reverted.offsets().map(|(topic, partition, old, new)| ChangedValue {
             name: format!("{topic}-{partition}"),
@@ -281,22 +278,12 @@ impl ConsumerGroups {
         caller: &Caller,
         consequences: &Consequences,
     ) -> Result<(), ServiceError> {
-        if let OffsetsReply::Revised(revision) = self.call(group, call, caller).await? {
+        if let OffsetsReply::Revised(revision) =
+            self.change_group(group, Offsets(group.to_owned(), call), caller).await?
+        {
             consequences.add_exact(ExactChange::Offsets(revision));
         }
         Ok(())
-    }
-
-    pub(super) async fn call(
-        &self,
-        group: &str,
-        call: OffsetsCall,
-        caller: &Caller,
-    ) -> Result<OffsetsReply, ServiceError> {
-        match self.change_group(group, GroupQuery::Offsets(group.to_owned(), call), caller).await? {
-            GroupReply::Offsets(reply) => Ok(reply),
-            _ => Err(no_coordinator()),
-        }
     }
 }
 

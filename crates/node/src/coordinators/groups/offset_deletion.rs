@@ -6,8 +6,7 @@ use chronik_history::{Consequences, ExactChange};
 
 use super::ConsumerGroups;
 use super::offsets::unread;
-use super::queries::no_coordinator;
-use super::revisions::{OffsetsCall, OffsetsReply};
+use super::requests::DeleteTopicOffsets;
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, shortened, topic_named};
 
@@ -28,22 +27,19 @@ impl ConsumerGroups {
         // The leaders are queried first, so that no delay separates the change from its audit entry.
         let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
         let bounds = self.bounds_of(&image, partitions.collect()).await;
-        let revision = match self
-            .call(&group, OffsetsCall::DeleteTopic { topic: topic.clone(), dry_run }, caller)
-            .await?
-        {
-            OffsetsReply::Revised(revision) if revision.topics.is_empty() => {
+        let request = DeleteTopicOffsets { group: group.clone(), topic: topic.clone(), dry_run };
+        let revision = match self.change_group(&group, request, caller).await? {
+            Some(revision) if revision.topics.is_empty() => {
                 let topic = &topic_named(&image, &topic, caller)?.name;
                 let detail = format!("group '{name}' has no committed offsets in topic {topic}");
                 return Err(conflict(NothingCommitted, detail, "see chronikctl group describe"));
             }
-            OffsetsReply::Revised(revision) => revision,
-            OffsetsReply::Subscribed => {
+            Some(revision) => revision,
+            None => {
                 let detail = format!("a member of group '{name}' is subscribed to topic {topic}");
                 let remedy = "remove the topic from the consumers' subscription, or stop them";
                 return Err(conflict(GroupSubscribed, detail, remedy));
             }
-            OffsetsReply::Fetched(_) | OffsetsReply::ChangedSince { .. } => return Err(no_coordinator()),
         };
         let offsets = revision.offsets().filter_map(|(topic, partition, old, _)| {
             let committed = old?.0;

@@ -8,7 +8,7 @@ use chronik_metadata::CONSUMER_OFFSETS;
 use chronik_raft::GroupId;
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply};
+use super::requests::Readers;
 
 impl ConsumerGroups {
     /// The groups that the positions select, sorted by name. Those of a coordinator that does not respond, or that has an
@@ -17,8 +17,7 @@ impl ConsumerGroups {
         let topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
         let Some(topic) = topic.filter(|_| !positions.is_empty()) else { return Vec::new() };
         let partitions = topic.partitions.iter().map(|it| (it.group, it.group)).collect();
-        let by_partition = |_, _, reply| {
-            let GroupReply::Readers(readers, led) = reply else { return Vec::new() };
+        let by_partition = |_, (readers, led): (Vec<Reader>, Vec<GroupId>)| {
             let mut lists: BTreeMap<GroupId, _> = led.into_iter().map(|it| (it, Vec::new())).collect();
             for reader in readers {
                 if let Some(list) = self.partition_of(&reader.group).and_then(|it| lists.get_mut(&it)) {
@@ -27,9 +26,8 @@ impl ConsumerGroups {
             }
             lists.into_iter().collect()
         };
-        let request = |led| GroupQuery::Readers(led, positions.clone());
-        let responses =
-            self.context.caller.call_leaders(&partitions, Timeouts::DEFAULT, request, by_partition);
+        let request = |led| Readers(led, positions.clone());
+        let responses = self.query_leaders(&partitions, Timeouts::DEFAULT, request, by_partition);
         let (lists, silent) = responses.await.split();
         if !silent.is_empty() {
             tracing::debug!(

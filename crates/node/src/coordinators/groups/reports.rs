@@ -19,7 +19,8 @@ use chronik_util::nearest;
 use super::assessments::{find_stuck, unpaused};
 use super::bounds::{PartitionStates, raft_group};
 use super::offsets::{lags, stuck_on, unread};
-use super::queries::{GroupQuery, GroupReply, no_coordinator};
+use super::queries::no_coordinator;
+use super::requests::ListIn;
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
 use super::{ConsumerGroups, steering, visible};
 use crate::base::caller::Caller;
@@ -82,8 +83,7 @@ impl ConsumerGroups {
         let topic = find();
         let partitions =
             topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
-        let by_partition = |node, _: Vec<GroupId>, reply| {
-            let GroupReply::GroupsIn(reports, led) = reply else { return Vec::new() };
+        let by_partition = |node, (reports, led): (Vec<GroupReport>, Vec<GroupId>)| {
             let mut lists: BTreeMap<_, _> =
                 led.into_iter().map(|partition| (partition, Vec::new())).collect();
             for report in reports {
@@ -96,8 +96,7 @@ impl ConsumerGroups {
         // The dashboard lists groups all the time, and must not wait for elections that cannot succeed.
         let timeouts =
             if self.context.metadata.hears_a_majority() { Timeouts::DEFAULT } else { Timeouts::ONCE };
-        let responses =
-            self.context.caller.call_leaders(&partitions, timeouts, GroupQuery::ListIn, by_partition);
+        let responses = self.query_leaders(&partitions, timeouts, ListIn, by_partition);
         let (lists, silent) = responses.await.split();
         (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
     }

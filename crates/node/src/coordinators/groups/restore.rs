@@ -9,9 +9,10 @@ use tokio::time::Instant;
 use tracing::warn;
 
 use super::ConsumerGroups;
-use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
+use super::queries::{UNTIL_READY, no_coordinator};
+use super::requests::RestoreOffsets;
 use super::revisions::Offset;
-use crate::base::errors::{ServiceError, from_code};
+use crate::base::errors::ServiceError;
 
 impl ConsumerGroups {
     pub async fn has_members(&self, group: &str) -> Result<bool, ServiceError> {
@@ -45,10 +46,10 @@ impl ConsumerGroups {
         if offsets.is_empty() {
             return Ok(true);
         }
-        let query = GroupQuery::RestoreOffsets(group.to_owned(), offsets);
-        match self.query_coordinator(group, query, Timeouts::ONCE).await? {
-            GroupReply::Refused(code) if from_code(code).is_retriable() => Err(no_coordinator()),
-            reply => Ok(matches!(reply, GroupReply::Changed)),
+        match self.query_coordinator(group, RestoreOffsets(group.to_owned(), offsets), Timeouts::ONCE).await?
+        {
+            Err(error) if error.is_retriable() => Err(no_coordinator()),
+            outcome => Ok(outcome.is_ok()),
         }
     }
 }

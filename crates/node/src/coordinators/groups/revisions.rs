@@ -57,11 +57,15 @@ pub enum OffsetsReply {
     /// Nothing was deleted, because a member is subscribed to the topic.
     Subscribed,
     /// Nothing was reverted, because this partition's offset has changed.
-    ChangedSince {
-        partition: String,
-        expected: Option<Committed>,
-        found: Option<Committed>,
-    },
+    ChangedSince(ChangedOffset),
+}
+
+/// An offset that differs from the one that a revision has set.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ChangedOffset {
+    pub(super) partition: String,
+    pub(super) expected: Option<Committed>,
+    pub(super) found: Option<Committed>,
 }
 
 impl ConsumerGroups {
@@ -124,11 +128,8 @@ impl ConsumerGroups {
                 found if found == new => drop(changes.insert(at, old.cloned())),
                 found => {
                     let partition = format!("{topic}-{partition}");
-                    return Ok(OffsetsReply::ChangedSince {
-                        partition,
-                        expected: new.cloned(),
-                        found: found.cloned(),
-                    });
+                    let changed = ChangedOffset { partition, expected: new.cloned(), found: found.cloned() };
+                    return Ok(OffsetsReply::ChangedSince(changed));
                 }
             }
         }

@@ -18,7 +18,8 @@ use serde::{Deserialize, Serialize};
 
 use super::ConsumerGroups;
 use super::offsets::stuck_on;
-use super::queries::{GroupQuery, GroupReply, UNTIL_READY, no_coordinator};
+use super::queries::{UNTIL_READY, no_coordinator};
+use super::requests::Steer;
 use super::reset::selection;
 use crate::base::caller::Caller;
 use crate::base::errors::{
@@ -307,9 +308,9 @@ impl ConsumerGroups {
     }
 
     async fn steer(&self, group: &str, call: SteeringCall) -> Result<(), ServiceError> {
-        match self.query_coordinator(group, GroupQuery::Steer(group.to_owned(), call), UNTIL_READY).await {
-            Ok(GroupReply::Steered(result)) => result.map_err(|error| rejection(group, error)),
-            _ => Err(unconfirmed()),
+        match self.query_coordinator(group, Steer(group.to_owned(), call), UNTIL_READY).await {
+            Ok(Ok(result)) => result.map_err(|error| rejection(group, error)),
+            Ok(Err(_)) | Err(_) => Err(unconfirmed()),
         }
     }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::SharePartitions;
 use chronik_admin_types::v1::RecordBytes;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, json_call};
 use chronik_log::epochs::leader_epoch;
 use chronik_log::share::{Refusal, ShareState};
 use chronik_partition::{LivePartition, ShareError};
@@ -31,12 +31,8 @@ pub struct ShareStateCall {
     pub(super) operations: Vec<(GroupId, Operation)>,
 }
 
-impl JsonCall for ShareStateCall {
-    const METHOD: Method = Method::ShareState;
-    /// For each operation, its outcome or a Kafka error code.
-    type Reply = Vec<Result<Outcome, i16>>;
-}
-
+// The reply has, for each operation, its outcome or a Kafka error code.
+json_call!(Method::ShareState, ShareStateCall => Vec<Result<Outcome, i16>>);
 impl LeaderCall for ShareStateCall {}
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -141,7 +137,7 @@ async fn import(
 
 impl SharePartitions {
     /// Runs the operations in partitions that this node leads.
-    pub async fn respond(self, call: ShareStateCall) -> Result<Vec<Result<Outcome, i16>>, String> {
+    pub async fn respond(self, call: ShareStateCall) -> Result<Vec<Result<Outcome, i16>>, PeerError> {
         let ShareStateCall { group, operations } = call;
         let exported = AtomicUsize::new(0);
         let replies = operations.into_iter().map(async |(id, operation)| {

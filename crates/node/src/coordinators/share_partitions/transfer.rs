@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_log::share::Action;
 use chronik_partition::{LockTransfer, ShareError};
 use chronik_raft::GroupId;
@@ -24,10 +24,7 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LocksCall(LockTransfer);
 
-impl JsonCall for LocksCall {
-    const METHOD: Method = Method::ShareLocks;
-    type Reply = ();
-}
+json_call!(Method::ShareLocks, LocksCall => ());
 
 /// A member's acknowledgements in one partition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -46,10 +43,7 @@ pub enum ForwardOutcome {
     Rejected,
 }
 
-impl JsonCall for ForwardedAcknowledgements {
-    const METHOD: Method = Method::ShareAcknowledge;
-    type Reply = ForwardOutcome;
-}
+json_call!(Method::ShareAcknowledge, ForwardedAcknowledgements => ForwardOutcome);
 
 impl LeaderCall for ForwardedAcknowledgements {
     /// A repetition finds no inherited lock, or renews it again.
@@ -77,7 +71,7 @@ impl SharePartitions {
         }));
     }
 
-    pub fn receive_locks(self, LocksCall(locks): LocksCall) -> Ready<Result<(), String>> {
+    pub fn receive_locks(self, LocksCall(locks): LocksCall) -> Ready<Result<(), PeerError>> {
         if let Some(partition) = self.context.partitions.get(locks.partition) {
             partition.receive_locks(locks);
         }
@@ -97,7 +91,7 @@ impl SharePartitions {
     pub async fn acknowledge_forwarded(
         self,
         ForwardedAcknowledgements { partition, group, member, actions }: ForwardedAcknowledgements,
-    ) -> Result<ForwardOutcome, String> {
+    ) -> Result<ForwardOutcome, PeerError> {
         let Some(partition) = self.context.partitions.get(partition) else {
             return Ok(ForwardOutcome::NotLeader);
         };

@@ -15,7 +15,7 @@ use super::Transactions;
 use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::topics::Topics;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_coordinator::transactions::{Cluster, Partitions};
 use chronik_log::NewMarker;
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
@@ -34,12 +34,8 @@ pub struct WriteMarkers {
     groups: Vec<GroupId>,
 }
 
-impl JsonCall for WriteMarkers {
-    const METHOD: Method = Method::WriteMarkers;
-    /// For each partition, whether the transaction has ended there, on the disks of a quorum.
-    type Reply = Vec<bool>;
-}
-
+// The reply shows for each partition whether the transaction has ended there, on the disks of a quorum.
+json_call!(Method::WriteMarkers, WriteMarkers => Vec<bool>);
 impl LeaderCall for WriteMarkers {}
 
 /// The cluster as this node's coordinator sees it.
@@ -118,7 +114,7 @@ impl Markers {
 
 impl Transactions {
     /// Answers a coordinator.
-    pub async fn write_markers_here(self: Arc<Self>, call: WriteMarkers) -> Result<Vec<bool>, String> {
+    pub async fn write_markers_here(self: Arc<Self>, call: WriteMarkers) -> Result<Vec<bool>, PeerError> {
         let (service, WriteMarkers { marker, groups }) = (&*self, call);
         let append = |group| async move {
             if service.registrar.is_in_doubt(group, marker.producer_id()) {

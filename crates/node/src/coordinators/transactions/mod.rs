@@ -22,6 +22,7 @@ use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::topics::Topics;
+use chronik_cluster::calls::PeerError;
 use chronik_config::settings;
 use chronik_coordinator::transactions::{Partitions, TransactionCoordinator};
 use chronik_metadata::TRANSACTION_STATE;
@@ -67,7 +68,7 @@ impl Transactions {
     }
 
     /// Answers the leader of partitions.
-    pub async fn register_here(self: Arc<Self>, call: Register) -> Result<Result<i64, i16>, String> {
+    pub async fn register_here(self: Arc<Self>, call: Register) -> Result<Result<i64, i16>, PeerError> {
         let image = self.context.metadata.image();
         let name =
             |group: &GroupId| image.partition(*group).map(|(topic, index, _)| (topic.name.clone(), index));

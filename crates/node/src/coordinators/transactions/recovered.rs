@@ -21,7 +21,7 @@ use crate::base::errors::{TIMEOUT, listed};
 use crate::base::tasks::Task;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::transaction_registrar::in_doubt;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_coordinator::transactions::lookup::{InDoubt, Lookup, Verdict};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Transaction};
 use chronik_coordinator::{Logged, StateLog};
@@ -44,12 +44,8 @@ pub struct OutcomesRequest(Vec<InDoubt>);
 /// The transactional id and the verdict, by the position of the transaction in the request.
 type Verdicts = BTreeMap<usize, (String, Verdict)>;
 
-impl JsonCall for OutcomesRequest {
-    const METHOD: Method = Method::TransactionOutcomes;
-    /// By partition of `__transaction_state`.
-    type Reply = BTreeMap<u32, Verdicts>;
-}
-
+// The reply is by partition of `__transaction_state`.
+json_call!(Method::TransactionOutcomes, OutcomesRequest => BTreeMap<u32, Verdicts>);
 impl LeaderCall for OutcomesRequest {}
 
 pub(super) async fn run(service: Arc<Transactions>, task: Task) {
@@ -150,7 +146,7 @@ impl Transactions {
     pub async fn report_outcomes(
         self: Arc<Self>,
         OutcomesRequest(doubts): OutcomesRequest,
-    ) -> Result<BTreeMap<u32, Verdicts>, String> {
+    ) -> Result<BTreeMap<u32, Verdicts>, PeerError> {
         let led = self.coordinator.follow_leadership();
         let verdicts = join_all(led.iter().map(|partition| self.outcomes_in(*partition, &doubts))).await;
         Ok(led

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Transactions;
 use crate::data::transaction_registrar::call_coordinator;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_coordinator::transactions::{PATIENCE, Partitions, Phase, Transaction};
 use chronik_log::{Outcome, ProducerEpoch};
 use chronik_metadata::TRANSACTION_STATE;
@@ -82,11 +82,7 @@ pub struct Inquiry {
 /// By partition of `__transaction_state`.
 type Lists = BTreeMap<u32, Vec<Unfinished>>;
 
-impl JsonCall for Inquiry {
-    const METHOD: Method = Method::Unfinished;
-    type Reply = Lists;
-}
-
+json_call!(Method::Unfinished, Inquiry => Lists);
 impl LeaderCall for Inquiry {}
 
 /// Asks a coordinator to abort a transaction, and not a later one of its id.
@@ -96,11 +92,7 @@ pub struct Abort {
     serial: i64,
 }
 
-impl JsonCall for Abort {
-    const METHOD: Method = Method::AbortTransaction;
-    type Reply = Result<(), i16>;
-}
-
+json_call!(Method::AbortTransaction, Abort => Result<(), i16>);
 impl LeaderCall for Abort {}
 
 impl Transactions {
@@ -123,7 +115,7 @@ impl Transactions {
     }
 
     /// Lists the transactions of the partitions that this node coordinates.
-    pub async fn report_unfinished(self: Arc<Self>, inquiry: Inquiry) -> Result<Lists, String> {
+    pub async fn report_unfinished(self: Arc<Self>, inquiry: Inquiry) -> Result<Lists, PeerError> {
         let Inquiry { producers, confirmed } = &inquiry;
         let is_wanted =
             |one: &Unfinished| producers.as_ref().is_none_or(|ids| ids.contains(&one.producer.id));
@@ -147,7 +139,7 @@ impl Transactions {
     }
 
     /// Aborts a transaction that this node coordinates.
-    pub async fn abort_here(self: Arc<Self>, call: Abort) -> Result<Result<(), i16>, String> {
+    pub async fn abort_here(self: Arc<Self>, call: Abort) -> Result<Result<(), i16>, PeerError> {
         Ok(self.coordinator.abort(&call.id, call.serial).await.map_err(|error| error.code()))
     }
 }

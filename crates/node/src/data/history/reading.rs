@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::History;
-use chronik_cluster::calls::{CALL_TIMEOUT, Call, Message, Method, read_json, write_json};
+use chronik_cluster::calls::{CALL_TIMEOUT, CodecError, Method, PeerError, ReplyCodec, json_call};
 use chronik_cluster::now_ms;
 use chronik_history::entry::{self, Stored};
 use chronik_history::{Entry, Page, Recalled, Wanted};
@@ -72,19 +72,10 @@ struct Range {
     is_leaders: bool,
 }
 
-impl Call for PartRequest {
-    const METHOD: Method = Method::History;
-    type Reply = Part;
+json_call!(Method::History, PartRequest => Part, Part);
 
-    fn encode(self) -> Result<Message, String> {
-        Ok(Message { header: write_json(&self)?, body: Vec::new() })
-    }
-
-    fn decode(message: Message) -> Result<Self, String> {
-        read_json(&message.header)
-    }
-
-    fn encode_reply(part: Part) -> Result<Bytes, String> {
+impl ReplyCodec<Self> for Part {
+    fn encode(part: Self) -> Result<Bytes, CodecError> {
         let mut bytes = BytesMut::with_capacity(17 + part.stored.len());
         bytes.put_i64(part.start);
         bytes.put_i64(part.end);
@@ -93,10 +84,9 @@ impl Call for PartRequest {
         Ok(bytes.freeze())
     }
 
-    fn decode_reply(mut reply: Bytes) -> Result<Part, String> {
-        let short = |error: bytes::TryGetError| error.to_string();
-        let (start, end) = (reply.try_get_i64().map_err(short)?, reply.try_get_i64().map_err(short)?);
-        Ok(Part { start, end, is_leaders: reply.try_get_u8().map_err(short)? == 1, stored: reply })
+    fn decode(mut reply: Bytes) -> Result<Self, CodecError> {
+        let (start, end) = (reply.try_get_i64()?, reply.try_get_i64()?);
+        Ok(Self { start, end, is_leaders: reply.try_get_u8()? == 1, stored: reply })
     }
 }
 
@@ -301,7 +291,7 @@ impl History {
     }
 
     /// Reads this node's replica.
-    pub async fn read_here(self: Arc<Self>, request: PartRequest) -> Result<Part, String> {
+    pub async fn read_here(self: Arc<Self>, request: PartRequest) -> Result<Part, PeerError> {
         let PartRequest { group, from, wait_ms } = request;
         if self.history_group() != Some(group) {
             return Err("not the cluster history topic".into());

@@ -16,7 +16,7 @@ use super::{RecordAccess, same_topic, topic_id};
 use crate::base::caller::Caller;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, partition_named};
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_raft::GroupId;
 
 /// Clients poll, so a partition without a leader must not delay the others.
@@ -36,11 +36,7 @@ pub struct OffsetsCall {
 
 type Outcome = Result<PartitionOffsets, UnavailablePartition>;
 
-impl JsonCall for OffsetsCall {
-    const METHOD: Method = Method::RecordOffsets;
-    type Reply = Vec<Outcome>;
-}
-
+json_call!(Method::RecordOffsets, OffsetsCall => Vec<Outcome>);
 impl LeaderCall for OffsetsCall {}
 
 impl RecordAccess {
@@ -80,7 +76,7 @@ impl RecordAccess {
     }
 
     /// Looks up the offsets of partitions that this node leads.
-    pub async fn offsets_here(self: Arc<Self>, call: OffsetsCall) -> Result<Vec<Outcome>, String> {
+    pub async fn offsets_here(self: Arc<Self>, call: OffsetsCall) -> Result<Vec<Outcome>, PeerError> {
         let OffsetsCall { partitions, at_ms, isolation } = call;
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
         let replicas = join_all(partitions.iter().map(|(_, group)| self.led(*group))).await;

@@ -18,7 +18,7 @@ use super::scanner::{AuthoredPage, Scanner};
 use super::{RecordAccess, partition_unavailable, same_topic};
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, invalid, partition_named};
-use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_cluster::calls::{Method, PeerError, Raw, json_call, write_json};
 use chronik_log::search;
 use chronik_partition::{Isolation, ReadError, Slice};
 use chronik_raft::GroupId;
@@ -45,27 +45,8 @@ pub struct ReadCall {
     request: ReadRecordsRequest,
 }
 
-impl Call for ReadCall {
-    const METHOD: Method = Method::ReadRecords;
-    /// The JSON of a `Result<AuthoredPage, String>`, which both sides convert on a thread that serves no requests.
-    type Reply = Bytes;
-
-    fn encode(self) -> Result<Message, String> {
-        Ok(Message { header: write_json(&self)?, body: Vec::new() })
-    }
-
-    fn decode(message: Message) -> Result<Self, String> {
-        read_json(&message.header)
-    }
-
-    fn encode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<Bytes, String> {
-        Ok(reply)
-    }
-}
+// The reply is the JSON of a page or of its error, which both sides convert on a thread that serves no requests.
+json_call!(Method::ReadRecords, ReadCall => Bytes, Raw);
 
 impl RecordAccess {
     pub async fn read(
@@ -124,9 +105,9 @@ impl RecordAccess {
     }
 
     /// Reads a page for another node.
-    pub async fn read_for_peer(self: Arc<Self>, call: ReadCall) -> Result<Bytes, String> {
+    pub async fn read_for_peer(self: Arc<Self>, call: ReadCall) -> Result<Bytes, PeerError> {
         let page = self.read_here(call).await;
-        blocking::run(move || write_json(&page)).await.ok_or(INTERRUPTED)?
+        blocking::run(move || write_json(&page)).await.ok_or(INTERRUPTED)?.map_err(PeerError::other)
     }
 
     async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<AuthoredPage, String> {

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::Records;
 use crate::base::errors::{call_failure, from_code};
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::Failure;
 use chronik_metadata::{MetadataImage, Topic, deletes_records};
@@ -33,11 +33,7 @@ pub struct ForwardedDeletion {
 /// The response to a forwarded deletion: the log start offset, or an error code with its message.
 type DeletionResponse = Result<i64, (i16, Option<String>)>;
 
-impl JsonCall for ForwardedDeletion {
-    const METHOD: Method = Method::DeleteRecords;
-    type Reply = DeletionResponse;
-}
-
+json_call!(Method::DeleteRecords, ForwardedDeletion => DeletionResponse);
 impl LeaderCall for ForwardedDeletion {}
 
 impl Records {
@@ -130,7 +126,7 @@ impl Records {
     pub async fn delete_forwarded(
         self: Arc<Self>,
         request: ForwardedDeletion,
-    ) -> Result<DeletionResponse, String> {
+    ) -> Result<DeletionResponse, PeerError> {
         let timeout = Duration::from_millis(request.timeout_ms);
         let result = if self.context.leads(request.group) {
             self.delete_here(request.group, request.offset, timeout).await

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::{Pipeline, Records};
 use crate::base::errors::from_code;
-use chronik_cluster::calls::{CALL_TIMEOUT, JsonCall, Method};
+use chronik_cluster::calls::{CALL_TIMEOUT, Method, PeerError, json_call};
 use chronik_kafka::backend::{
     EpochEnd, FoundOffset, OffsetQuery, OffsetSpec, ReadOutcome, ReadRequest, TopicInfo, Watch, WatchPoint,
 };
@@ -41,10 +41,7 @@ const NOTHING: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epo
 /// The response to a forwarded look-up: (timestamp, offset, leader epoch), or an error code.
 type LookupResponse = Result<(i64, i64, i32), i16>;
 
-impl JsonCall for ForwardedLookup {
-    const METHOD: Method = Method::ListOffset;
-    type Reply = LookupResponse;
-}
+json_call!(Method::ListOffset, ForwardedLookup => LookupResponse);
 
 impl Records {
     /// See [`chronik_kafka::Backend::read`].
@@ -296,7 +293,7 @@ impl Records {
     pub async fn look_up_forwarded(
         self: Arc<Self>,
         lookup: ForwardedLookup,
-    ) -> Result<LookupResponse, String> {
+    ) -> Result<LookupResponse, PeerError> {
         let found = if self.context.leads(lookup.group) {
             self.list_offset_here(
                 lookup.group,

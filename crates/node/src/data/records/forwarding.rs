@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::data::transaction_registrar::Writer;
-use chronik_cluster::calls::{Call, Message, Method, read_json, write_json};
+use chronik_cluster::calls::{Call, CodecError, Json, Message, Method, read_json, write_json};
 use chronik_raft::GroupId;
 
 /// A batch that is passed on to the partition's leader.
@@ -52,21 +52,14 @@ fn no_time() -> i64 {
 impl Call for ForwardedBatch {
     const METHOD: Method = Method::Produce;
     type Reply = ForwardedOutcome;
+    type ReplyCodec = Json;
 
-    fn encode(self) -> Result<Message, String> {
+    fn encode(self) -> Result<Message, CodecError> {
         Ok(Message { header: write_json(&self)?, body: vec![self.records] })
     }
 
-    fn decode(message: Message) -> Result<Self, String> {
+    fn decode(message: Message) -> Result<Self, CodecError> {
         let records = message.body.into_iter().next().unwrap_or_default();
         Ok(Self { records, ..read_json(&message.header)? })
-    }
-
-    fn encode_reply(reply: ForwardedOutcome) -> Result<Bytes, String> {
-        write_json(&reply)
-    }
-
-    fn decode_reply(reply: Bytes) -> Result<ForwardedOutcome, String> {
-        read_json(&reply)
     }
 }

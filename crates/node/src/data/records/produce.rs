@@ -19,6 +19,7 @@ use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
 use crate::data::group_config::dead_letter_topic::accepts_letters;
 use crate::data::transaction_registrar::Writer;
+use chronik_cluster::calls::PeerError;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{
     Appended, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
@@ -373,7 +374,7 @@ impl Records {
     pub fn append_forwarded(
         self: Arc<Self>,
         batch: ForwardedBatch,
-    ) -> BoxFuture<'static, Result<ForwardedOutcome, String>> {
+    ) -> BoxFuture<'static, Result<ForwardedOutcome, PeerError>> {
         let ForwardedBatch { group, acks, timeout_ms, insists, writer, has_letters, records } = batch;
         let result = if self.context.leads(group) {
             let offered = Offered { records, acks, insists, writer, has_letters };

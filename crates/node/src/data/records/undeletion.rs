@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::Records;
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, PeerError, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_raft::GroupId;
 
@@ -25,10 +25,7 @@ pub struct Undeletion {
 /// How many records are back, or why they are not.
 type Undeleted = Result<i64, PeerError>;
 
-impl JsonCall for Undeletion {
-    const METHOD: Method = Method::UndeleteRecords;
-    type Reply = Undeleted;
-}
+json_call!(Method::UndeleteRecords, Undeletion => Undeleted);
 
 impl LeaderCall for Undeletion {
     fn is_retriable(&self, reply: &Undeleted) -> bool {
@@ -66,7 +63,7 @@ impl Records {
     }
 
     /// Undeletes records, if this node leads the partition.
-    pub async fn undelete_here(self: Arc<Self>, request: Undeletion) -> Result<Undeleted, String> {
+    pub async fn undelete_here(self: Arc<Self>, request: Undeletion) -> Result<Undeleted, PeerError> {
         let leads = self.context.leads(request.group);
         Ok(if leads { self.undelete_as_leader(request).await } else { Err(PeerError::LeaderMoved) })
     }

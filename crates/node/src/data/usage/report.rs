@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chronik_admin_types::v1::UsageList;
-use chronik_cluster::calls::{JsonCall, Method};
+use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_history::usage::{UsageKind, UsageLedger};
 use chronik_metadata::BrokerId;
 use chronik_util::retry::Backoff;
@@ -31,13 +31,10 @@ pub struct UsageRequest {
     id: Option<String>,
 }
 
-impl JsonCall for UsageRequest {
-    const METHOD: Method = Method::Usage;
-    type Reply = UsageLedger;
-}
+json_call!(Method::Usage, UsageRequest => UsageLedger);
 
 impl Usage {
-    pub async fn report_ledger(self: Arc<Self>, request: UsageRequest) -> Result<UsageLedger, String> {
+    pub async fn report_ledger(self: Arc<Self>, request: UsageRequest) -> Result<UsageLedger, PeerError> {
         let copy = move || {
             let ledger = self.updated_ledger(true);
             request.kind.map_or_else(|| ledger.clone(), |kind| ledger.excerpt(kind, request.id.as_deref()))

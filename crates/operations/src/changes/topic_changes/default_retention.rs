@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{Effect, GroupLoss};
-use chronik_cluster::calls::Timeouts;
+use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_metadata::{BrokerId, Command, Topic, deletes_records, retention_bytes, retention_ms};
 use chronik_raft::GroupId;
 
@@ -89,7 +89,7 @@ impl TopicChanges {
         &self,
         broker: Option<BrokerId>,
         changes: BrokerChanges,
-    ) -> Result<Vec<(String, Vec<Loss>)>, String> {
+    ) -> Result<Vec<(String, Vec<Loss>)>, PeerError> {
         let mut image = (*self.context.metadata.image()).clone();
         image
             .apply(Command::AlterBrokerConfig { broker, changes })

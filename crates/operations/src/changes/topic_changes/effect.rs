@@ -19,7 +19,7 @@ use super::TopicChanges;
 use crate::changes::dependants::{Changes, Lookup, TopicChange};
 use crate::changes::topic_query::{Loss, Removal, TopicQuery, TopicReply};
 use crate::changes::visible;
-use chronik_cluster::calls::Timeouts;
+use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
 use chronik_metadata::Topic;
@@ -126,7 +126,7 @@ impl TopicChanges {
     }
 
     /// Responds as the leader of partitions, or as the node of clients.
-    pub async fn handle_topic_query(self: Arc<Self>, call: TopicQuery) -> Result<TopicReply, String> {
+    pub async fn handle_topic_query(self: Arc<Self>, call: TopicQuery) -> Result<TopicReply, PeerError> {
         Ok(match call {
             TopicQuery::LossesByDefaultsIn(broker, changes, groups) => {
                 let (losses, led) =

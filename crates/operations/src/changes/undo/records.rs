@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{Hazard, UndoneRecords};
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method, Timeouts};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_history::exact::{LogMarks, TopicMarks};
 use chronik_metadata::{Command, MetadataImage, Revision};
@@ -37,10 +37,7 @@ pub struct UndoDeletions {
     dry_run: bool,
 }
 
-impl JsonCall for UndoDeletions {
-    const METHOD: Method = Method::UndoDeletions;
-    type Reply = Vec<(GroupId, LogReport)>;
-}
+json_call!(Method::UndoDeletions, UndoDeletions => Vec<(GroupId, LogReport)>);
 
 impl LeaderCall for UndoDeletions {
     fn is_idempotent(&self) -> bool {
@@ -97,14 +94,14 @@ impl Undo {
     pub async fn restore_here(
         self: Arc<Self>,
         request: UndoDeletions,
-    ) -> Result<Vec<(GroupId, LogReport)>, String> {
+    ) -> Result<Vec<(GroupId, LogReport)>, PeerError> {
         let UndoDeletions { revision, partitions, dry_run } = request;
         let deadline = Instant::now() + LEADER_TIMEOUT;
         // Retention on this node would delete the records again if it still had the changed settings.
-        self.context.metadata.catch_up(LEADER_TIMEOUT).await.map_err(|error| error.to_string())?;
+        self.context.metadata.catch_up(LEADER_TIMEOUT).await.map_err(PeerError::other)?;
         let mut image = (*self.context.metadata.image()).clone();
         if dry_run {
-            image.apply(Command::Revert { revision }).map_err(|error| error.to_string())?;
+            image.apply(Command::Revert { revision }).map_err(PeerError::other)?;
         }
         let restore =
             |(group, target)| timeout_at(deadline, self.restore_partition(&image, group, target, dry_run));

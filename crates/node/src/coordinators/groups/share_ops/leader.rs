@@ -25,7 +25,7 @@ use tokio::time::Instant;
 use super::ranges::{self, discard_cause};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::bounds::raft_group;
-use crate::coordinators::groups::queries::{GroupQuery, GroupReply};
+use crate::coordinators::groups::requests::Share;
 use crate::data::group_config::{auto_offset, share_policy, share_settings};
 
 /// The most share partitions in [`QuietTimes`].
@@ -171,10 +171,9 @@ impl ConsumerGroups {
             let (group, .., action) = &actions[index];
             ShareTask { index, partition: groups[&index], group: (*group).to_owned(), action: action.clone() }
         };
-        let request = |led: Vec<usize>| GroupQuery::Share(led.into_iter().map(task).collect());
-        let results = |_, _, reply| if let GroupReply::Share(results) = reply { results } else { Vec::new() };
+        let request = |led: Vec<usize>| Share(led.into_iter().map(task).collect());
         let (mut replies, _unconfirmed) =
-            self.context.caller.call_leaders(&groups, timeouts, request, results).await.split();
+            self.query_leaders(&groups, timeouts, request, |_, results| results).await.split();
         (0..actions.len()).map(|index| replies.remove(&index)).collect()
     }
 

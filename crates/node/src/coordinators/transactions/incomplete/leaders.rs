@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use chronik_cluster::calls::{JsonCall, LeaderCall, Method};
+use chronik_cluster::calls::{LeaderCall, Method, PeerError, json_call};
 use chronik_cluster::now_ms;
 use chronik_coordinator::Logged;
 use chronik_coordinator::transactions::{Transaction, decode_key};
@@ -29,10 +29,7 @@ const SEARCH_BYTES: usize = 16 << 20;
 #[derive(Clone, Serialize, Deserialize)]
 pub struct MarkersRequest(pub(super) Vec<GroupId>, pub(super) i64);
 
-impl JsonCall for MarkersRequest {
-    const METHOD: Method = Method::SurvivingMarkers;
-    type Reply = BTreeMap<GroupId, PartitionMarkers>;
-}
+json_call!(Method::SurvivingMarkers, MarkersRequest => BTreeMap<GroupId, PartitionMarkers>);
 
 /// The serials, the expired producers and the uncertain ones, as in [`LastMarkers`](super::comparison::LastMarkers).
 #[derive(Serialize, Deserialize)]
@@ -48,22 +45,14 @@ impl LeaderCall for MarkersRequest {}
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ComparisonRequest(pub(super) Vec<GroupId>, pub(super) Evidence);
 
-impl JsonCall for ComparisonRequest {
-    const METHOD: Method = Method::CompareMarkers;
-    type Reply = BTreeMap<GroupId, Discrepancies>;
-}
-
+json_call!(Method::CompareMarkers, ComparisonRequest => BTreeMap<GroupId, Discrepancies>);
 impl LeaderCall for ComparisonRequest {}
 
 /// Requests earlier offsets from partitions of `__consumer_offsets`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct RewindsRequest(pub(super) Vec<GroupId>, pub(super) Periods);
 
-impl JsonCall for RewindsRequest {
-    const METHOD: Method = Method::Rewinds;
-    type Reply = BTreeMap<GroupId, Vec<Rewind>>;
-}
-
+json_call!(Method::Rewinds, RewindsRequest => BTreeMap<GroupId, Vec<Rewind>>);
 impl LeaderCall for RewindsRequest {}
 
 impl Transactions {
@@ -71,7 +60,7 @@ impl Transactions {
     pub async fn report_markers(
         self: Arc<Self>,
         MarkersRequest(groups, until_ms): MarkersRequest,
-    ) -> Result<BTreeMap<GroupId, PartitionMarkers>, String> {
+    ) -> Result<BTreeMap<GroupId, PartitionMarkers>, PeerError> {
         let (mut reply, ready) = (BTreeMap::new(), self.ready(&groups).await?);
         let image = self.context.metadata.image();
         // A transaction in doubt may still end with an unknown outcome.
@@ -89,7 +78,7 @@ impl Transactions {
     pub async fn report_discrepancies(
         self: Arc<Self>,
         ComparisonRequest(groups, evidence): ComparisonRequest,
-    ) -> Result<BTreeMap<GroupId, Discrepancies>, String> {
+    ) -> Result<BTreeMap<GroupId, Discrepancies>, PeerError> {
         let (mut reply, ready) = (BTreeMap::new(), self.ready(&groups).await?);
         let image = self.context.metadata.image();
         let topics = Topics::new(&image);
@@ -115,7 +104,7 @@ impl Transactions {
     pub async fn report_rewinds(
         self: Arc<Self>,
         RewindsRequest(groups, periods): RewindsRequest,
-    ) -> Result<BTreeMap<GroupId, Vec<Rewind>>, String> {
+    ) -> Result<BTreeMap<GroupId, Vec<Rewind>>, PeerError> {
         let mut reply = BTreeMap::new();
         for (partition, _) in self.ready(&groups).await? {
             // A transaction in doubt may still commit offsets.
@@ -129,8 +118,8 @@ impl Transactions {
     }
 
     /// The partitions that this node leads and that have their records, each with its end at an unchecked recovery.
-    async fn ready(&self, groups: &[GroupId]) -> Result<Vec<(Arc<LivePartition>, Option<i64>)>, String> {
-        let image = self.context.current_image().await.map_err(|error| error.message)?;
+    async fn ready(&self, groups: &[GroupId]) -> Result<Vec<(Arc<LivePartition>, Option<i64>)>, PeerError> {
+        let image = self.context.current_image().await.map_err(PeerError::other)?;
         let ready = |group: &GroupId| {
             let (_, _, assigned) = image.partition(*group).filter(|(_, _, it)| it.restoring.is_none())?;
             let partition = self.context.partitions.get(*group).filter(|it| it.ready_term().is_some())?;
@@ -201,11 +190,11 @@ async fn read_batches(
     partition: &LivePartition,
     Range { start: mut at, end }: Range<i64>,
     visit: &mut (dyn FnMut(&BatchHeader, &[u8]) + Send),
-) -> Result<(), String> {
+) -> Result<(), PeerError> {
     while at < end {
-        let slice = partition.read_kept(at..end, READ_BYTES).await.map_err(|error| error.to_string())?;
+        let slice = partition.read_kept(at..end, READ_BYTES).await.map_err(PeerError::other)?;
         if slice.offsets.end <= at {
-            return Err(format!("the batch at offset {at} is unreadable"));
+            return Err(PeerError::Other(format!("the batch at offset {at} is unreadable")));
         }
         let records = slice.pieces.concat();
         for (header, range) in batches(&records).flatten().filter(|(header, _)| header.base_offset < end) {
