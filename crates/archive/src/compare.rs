@@ -13,7 +13,7 @@ use crate::search::ArchivedRange;
 /// The log of a partition at its leader.
 pub trait LiveLog: Sync {
     /// The checksums of the first of these offsets that the disk has as they were written. The error is the cause.
-    fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, Result<Checksums, String>>;
+    fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, anyhow::Result<Checksums>>;
 }
 
 /// The checksums of a part of a log.
@@ -50,7 +50,7 @@ pub enum Comparison {
 }
 
 /// Compares intact records from the archive with the log.
-pub async fn compare(archived: &ArchivedRange, log: &dyn LiveLog) -> Result<Comparison, String> {
+pub async fn compare(archived: &ArchivedRange, log: &dyn LiveLog) -> anyhow::Result<Comparison> {
     let (Range { start: mut at, end }, mut equal) = (archived.offsets.clone(), 0);
     while at < end {
         let live = log.checksums(at..end).await?;

@@ -157,7 +157,7 @@ pub async fn compare_segment(
     log: &dyn LiveLog,
 ) -> Result<Comparison, StoreError> {
     match read(store, segment, offsets).await? {
-        Some((_, records)) => compare(&records, log).await.map_err(StoreError::Paused),
+        Some((_, records)) => compare(&records, log).await.map_err(|e| StoreError::Paused(e.to_string())),
         None => Ok(Comparison::Equal(0)),
     }
 }
@@ -213,7 +213,7 @@ mod tests {
     }
 
     impl LiveLog for Log {
-        fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, Result<Checksums, String>> {
+        fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, anyhow::Result<Checksums>> {
             let start = offsets.start.max(self.local_start);
             let offsets = start..offsets.end.min(start + 2);
             Box::pin(async move {

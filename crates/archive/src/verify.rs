@@ -115,7 +115,7 @@ pub async fn read_back(
         if let Some(leader) = live.filter(|_| found.is_intact) {
             match compare(&found, leader).await {
                 Ok(result) => comparison = result,
-                Err(cause) => (verified.comparison_error, live) = (Some(cause), None),
+                Err(cause) => (verified.comparison_error, live) = (Some(cause.to_string()), None),
             }
         }
         match comparison {

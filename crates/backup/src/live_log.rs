@@ -75,7 +75,7 @@ impl LeaderCall for RelistRequest {}
 
 impl LeaderLog<'_> {
     /// The offsets that the leader relies on the archive to have. The error is the cause.
-    pub(super) async fn archived_offsets(&self) -> Result<ArchivedOffsets, String> {
+    pub(super) async fn archived_offsets(&self) -> anyhow::Result<ArchivedOffsets> {
         self.call(ArchivedOffsetsRequest(self.group)).await
     }
 
@@ -86,13 +86,13 @@ impl LeaderLog<'_> {
         drop(self.context.caller.call_leader(self.group, RelistRequest(self.group), timeouts).await);
     }
 
-    async fn call<C: LeaderCall>(&self, request: C) -> Result<C::Reply, String> {
-        self.context.caller.call_leader(self.group, request, TIMEOUTS).await.map_err(|e| e.to_string())
+    async fn call<C: LeaderCall>(&self, request: C) -> anyhow::Result<C::Reply> {
+        Ok(self.context.caller.call_leader(self.group, request, TIMEOUTS).await?)
     }
 }
 
 impl LiveLog for LeaderLog<'_> {
-    fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, Result<Checksums, String>> {
+    fn checksums(&self, offsets: Range<i64>) -> BoxFuture<'_, anyhow::Result<Checksums>> {
         Box::pin(self.call(ChecksumsRequest { group: self.group, offsets }))
     }
 }

@@ -33,13 +33,13 @@ impl RemoteLogReader for RemoteReader {
         partition: i32,
         offset: i64,
         max_bytes: usize,
-    ) -> BoxFuture<'_, Result<Bytes, String>> {
+    ) -> BoxFuture<'_, anyhow::Result<Bytes>> {
         let read = async move {
             let fetched = self.fetch((topic, partition), offset).await;
             if matches!(fetched, Err(StoreError::Missing(_))) {
                 self.incomplete.lock().insert((topic, partition));
             }
-            fetched.map_err(|e| e.to_string())?.read(offset, max_bytes).await
+            fetched?.read(offset, max_bytes).await
         };
         read.boxed()
     }

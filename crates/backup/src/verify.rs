@@ -127,7 +127,7 @@ impl Archive {
                 Err(cause) => (
                     live.as_deref().map(|it| self.archived_offsets(it)).unwrap_or_default(),
                     None,
-                    Some(cause),
+                    Some(cause.to_string()),
                 ),
             },
             None => (ArchivedOffsets::default(), None, None),

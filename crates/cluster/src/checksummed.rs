@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use anyhow::Context as _;
 use crc32c::crc32c;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -12,9 +13,9 @@ pub fn encode(value: &impl Serialize) -> Result<Vec<u8>, serde_json::Error> {
 }
 
 /// Decodes a value. The error says what is wrong with the text.
-pub fn decode<T: DeserializeOwned>(text: &[u8]) -> Result<T, String> {
-    let text = checked(text).ok_or("its checksum is wrong")?;
-    serde_json::from_slice(&text).map_err(|error| error.to_string())
+pub fn decode<T: DeserializeOwned>(text: &[u8]) -> anyhow::Result<T> {
+    let text = checked(text).context("its checksum is wrong")?;
+    Ok(serde_json::from_slice(&text)?)
 }
 
 /// How a JSON object ends, and how its last field begins if that is the checksum of all the text before it.

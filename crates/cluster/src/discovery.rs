@@ -7,6 +7,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_config::DnsName;
 use chronik_raft::transport::Dialer;
 use chronik_util::HostPort;
@@ -26,7 +27,7 @@ const TCP_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) const MAX_ADDRESSES: usize = 2 * 255;
 
 /// Looks up a name, and returns the addresses in its records.
-pub type Resolver = Arc<dyn Fn(DnsName) -> BoxFuture<'static, Result<Vec<HostPort>, String>> + Send + Sync>;
+pub type Resolver = Arc<dyn Fn(DnsName) -> BoxFuture<'static, anyhow::Result<Vec<HostPort>>> + Send + Sync>;
 
 /// Returns a resolver that uses the name servers of this machine, and caches nothing.
 pub fn system_resolver() -> Resolver {
@@ -40,8 +41,8 @@ pub fn system_resolver() -> Resolver {
     })
 }
 
-async fn addresses(name: &HostPort) -> Result<Vec<HostPort>, String> {
-    let found = tokio::net::lookup_host((name.host.as_str(), name.port)).await.map_err(|e| e.to_string())?;
+async fn addresses(name: &HostPort) -> anyhow::Result<Vec<HostPort>> {
+    let found = tokio::net::lookup_host((name.host.as_str(), name.port)).await?;
     let mut found: BTreeSet<IpAddr> = found.map(|address| address.ip()).collect();
     let families = match (found.iter().any(IpAddr::is_ipv4), found.iter().any(IpAddr::is_ipv6)) {
         (true, true) => LookupIpStrategy::Ipv4AndIpv6,
@@ -56,14 +57,14 @@ async fn addresses(name: &HostPort) -> Result<Vec<HostPort>, String> {
     Ok(found.iter().map(|address| HostPort::new(address.to_string(), name.port)).collect())
 }
 
-async fn services(name: &str) -> Result<Vec<HostPort>, String> {
+async fn services(name: &str) -> anyhow::Result<Vec<HostPort>> {
     if let Some(resolver) = tcp_resolver(LookupIpStrategy::default())
         && let Ok(Ok(all)) = timeout(TCP_TIMEOUT, srv_targets(&resolver, name)).await
     {
         return Ok(all);
     }
     let resolver = TokioResolver::builder_tokio().and_then(hickory_resolver::ResolverBuilder::build);
-    srv_targets(&resolver.map_err(|e| e.to_string())?, name).await
+    srv_targets(&resolver?, name).await
 }
 
 /// Returns a resolver that queries the system's name servers over TCP. Over UDP, Consul returns three records
@@ -80,12 +81,12 @@ fn tcp_resolver(families: LookupIpStrategy) -> Option<TokioResolver> {
         .ok()
 }
 
-async fn srv_targets(resolver: &TokioResolver, name: &str) -> Result<Vec<HostPort>, String> {
+async fn srv_targets(resolver: &TokioResolver, name: &str) -> anyhow::Result<Vec<HostPort>> {
     let found = resolver.srv_lookup(name).await.map_err(|e| {
         if e.is_no_records_found() {
-            "it has no SRV records; for A and AAAA records, add the Raft port to discovery.dns".to_owned()
+            anyhow!("it has no SRV records; for A and AAAA records, add the Raft port to discovery.dns")
         } else {
-            e.to_string()
+            e.into()
         }
     })?;
     let target = |data: &RData| match data {
@@ -111,15 +112,15 @@ pub struct Discovery {
 
 impl Discovery {
     /// Returns the addresses that the name has now.
-    pub async fn addresses(&self) -> Result<BTreeSet<String>, String> {
+    pub async fn addresses(&self) -> anyhow::Result<BTreeSet<String>> {
         let found = timeout(LOOKUP_TIMEOUT, (self.resolver)(self.name.clone())).await;
-        let found = found.unwrap_or_else(|_| Err("the name server does not respond".into()));
+        let found = found.unwrap_or_else(|_| Err(anyhow!("the name server does not respond")));
         match found {
             Ok(found) if !found.is_empty() => {
                 Ok(found.iter().take(MAX_ADDRESSES).map(ToString::to_string).collect())
             }
-            Ok(_) => Err(format!("{} has no records yet", self.name)),
-            Err(cause) => Err(format!("cannot resolve {}: {cause}", self.name)),
+            Ok(_) => Err(anyhow!("{} has no records yet", self.name)),
+            Err(cause) => Err(anyhow!("cannot resolve {}: {cause}", self.name)),
         }
     }
 

@@ -7,6 +7,7 @@
 //! Must never: be relied on for the cluster's safety. A different process may hold the address a moment
 //! later.
 
+use anyhow::anyhow;
 use chronik_util::HostPort;
 
 use chronik_metadata::{BrokerId, Endpoints};
@@ -29,7 +30,7 @@ impl InvitedNode<'_> {
     ///
     /// # Errors
     /// Which other node, or node of another cluster, answers at one of the addresses.
-    pub async fn probe(&self, dialer: &Dialer, me: InitialVoter) -> Result<Option<String>, String> {
+    pub async fn probe(&self, dialer: &Dialer, me: InitialVoter) -> anyhow::Result<Option<String>> {
         let Endpoints { raft, wal, .. } = self.endpoints;
         let (at_raft, at_wal) = (raft.to_string(), wal.to_string());
         let (by_raft, by_wal) =
@@ -42,14 +43,14 @@ impl InvitedNode<'_> {
         &self,
         address: &HostPort,
         response: Result<PeerStatus, HelloError>,
-    ) -> Result<Option<String>, String> {
+    ) -> anyhow::Result<Option<String>> {
         let Self { id, cluster: ours, .. } = self;
         match response {
             Ok(PeerStatus { node_id, .. }) if node_id != *id => {
-                Err(format!("node {node_id} answers at {address}, not node {id}"))
+                Err(anyhow!("node {node_id} answers at {address}, not node {id}"))
             }
             Ok(PeerStatus { cluster: Some(theirs), .. }) if theirs.id != *ours => {
-                Err(format!("node {id} at {address} belongs to cluster {}, not to cluster {ours}", theirs.id))
+                Err(anyhow!("node {id} at {address} belongs to cluster {}, not to cluster {ours}", theirs.id))
             }
             Ok(_) | Err(HelloError::NoConnection(_)) => Ok(None),
             Err(HelloError::NoResponse(e)) => Ok(Some(format!(
@@ -95,14 +96,14 @@ mod tests {
                 }),
             )
         };
-        assert_eq!(node(4, None), Ok(None), "it was started early");
-        assert_eq!(node(4, Some("c")), Ok(None), "it is a member already");
-        assert_eq!(node(2, Some("c")), Err("node 2 answers at host4:5001, not node 4".into()));
-        assert!(node(4, Some("other")).unwrap_err().contains("belongs to cluster other"));
+        assert_eq!(node(4, None).unwrap(), None, "it was started early");
+        assert_eq!(node(4, Some("c")).unwrap(), None, "it is a member already");
+        assert_eq!(node(2, Some("c")).unwrap_err().to_string(), "node 2 answers at host4:5001, not node 4");
+        assert!(node(4, Some("other")).unwrap_err().to_string().contains("belongs to cluster other"));
 
         let unreachable =
             invited_node.judge(&address, Err(HelloError::NoConnection("Connection refused".into())));
-        assert_eq!(unreachable, Ok(None));
+        assert_eq!(unreachable.unwrap(), None);
         let stranger = invited_node
             .judge(&address, Err(HelloError::NoResponse("access denied".into())))
             .unwrap()

@@ -10,6 +10,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use anyhow::anyhow;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use chronik_util::VersionRange;
@@ -118,9 +119,9 @@ impl MetadataState {
 
     /// Applies a command. Returns the response for the proposer, or the reason why this node cannot apply
     /// this entry and any later one.
-    fn advance(&self, index: u64, command: &[u8]) -> Result<Result<Outcome, MetadataError>, String> {
+    fn advance(&self, index: u64, command: &[u8]) -> anyhow::Result<Result<Outcome, MetadataError>> {
         let command: Command = serde_json::from_slice(command).map_err(|e| {
-            format!(
+            anyhow!(
                 "entry {index} of the metadata log is not known to this version, {VERSION} ({e}): {REMEDY}"
             )
         })?;
@@ -144,11 +145,11 @@ impl MetadataState {
         Ok(result)
     }
 
-    fn check_knows(&self, level: Level) -> Result<(), String> {
+    fn check_knows(&self, level: Level) -> anyhow::Result<()> {
         if level <= self.levels.newest {
             return Ok(());
         }
-        Err(format!(
+        Err(anyhow!(
             "the cluster is at feature level {level}, and this version, {VERSION}, supports {}: {REMEDY}",
             self.levels
         ))
@@ -167,7 +168,7 @@ impl StateMachine for MetadataState {
                 Ok(result) => Reply::Bytes(encode(&result)),
                 Err(why) => {
                     error!("this node cannot apply further metadata: {why}");
-                    self.lost.send_replace(Some(why));
+                    self.lost.send_replace(Some(why.to_string()));
                     return None;
                 }
             },

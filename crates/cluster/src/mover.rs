@@ -19,6 +19,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use failures::StepFailures;
 use outages::Outages;
 use parking_lot::Mutex;
@@ -106,7 +107,7 @@ impl Mover {
     }
 
     /// Begins the next step of each move that can continue. Returns an error while the last step of one has failed.
-    pub fn tick(self: &Arc<Self>) -> Result<(), String> {
+    pub fn tick(self: &Arc<Self>) -> anyhow::Result<()> {
         let image = self.metadata.image();
         let led = |group: &GroupId| self.groups.get(*group).is_some_and(|g| g.leads().is_some());
         let moves: Vec<GroupId> = image.moves().filter(led).collect();
@@ -123,8 +124,8 @@ impl Mover {
         }
         let Some((group, error)) = self.failures.lock().first_among(&active) else { return Ok(()) };
         Err(match image.partition(group) {
-            Some((topic, index, _)) => format!("cannot move {}-{index}: {error}", topic.name),
-            None => format!("cannot change the members of the metadata group: {error}"),
+            Some((topic, index, _)) => anyhow!("cannot move {}-{index}: {error}", topic.name),
+            None => anyhow!("cannot change the members of the metadata group: {error}"),
         })
     }
 

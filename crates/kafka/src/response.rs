@@ -110,15 +110,15 @@ impl Response {
     }
 }
 
-fn encode_body<M: Encodable>(envelope: Envelope, response: &M, frame: &mut BytesMut) -> Result<(), String> {
+fn encode_body<M: Encodable>(envelope: Envelope, response: &M, frame: &mut BytesMut) -> anyhow::Result<()> {
     let (version, native) = (envelope.version, envelope.native_version());
     let schema = if version < native { envelope.served.old_response } else { envelope.served.new_response };
     let Some(schema) = schema.filter(|_| version != native) else {
-        return response.encode(frame, native).map_err(|error| error.to_string());
+        return response.encode(frame, native);
     };
     let mut body = BytesMut::new();
-    response.encode(&mut body, native).map_err(|error| error.to_string())?;
-    schema.transcode(&body, native, version, frame).map_err(|error| error.to_string())
+    response.encode(&mut body, native)?;
+    Ok(schema.transcode(&body, native, version, frame)?)
 }
 
 /// Whether the body of the response begins with `throttle_time_ms`. In other responses the field comes later

@@ -37,7 +37,7 @@ impl Copier {
             return self.fail(&led, error);
         }
         if let Err(error) = self.follow_log_start(&append).await {
-            return self.fail(&led, error.to_string());
+            return self.fail(&led, error);
         }
         let end = led.partition.bounds().1;
         self.links.track(led.partition.id(), led.term, |progress| {
@@ -92,20 +92,20 @@ impl Copier {
         Ok(())
     }
 
-    async fn append_entries(&self, append: &mut Append) -> Result<(), String> {
+    async fn append_entries(&self, append: &mut Append) -> anyhow::Result<()> {
         let (led, first) = (&*append.led, append.entries.first);
         if append.entries.list.is_empty() {
             return Ok(());
         }
-        self.links.context.check_disk_space(led.partition.id())?;
+        self.links.context.check_disk_space(led.partition.id()).map_err(anyhow::Error::msg)?;
         if append.skips && first > 0 {
             self.note(led, FaultKind::Overtaken, first, first).await?;
-            led.partition.discard_copied(led.term).await.map_err(|error| error.to_string())?;
+            led.partition.discard_copied(led.term).await?;
         } else if let Some(compacted) = append.entries.compacted.filter(|_| self.may_have_missed(append)) {
             self.note(led, FaultKind::Unverified, compacted + 1, append.high_watermark).await?;
         }
         let entries = std::mem::take(&mut append.entries.list);
-        led.partition.copy(led.term, first, entries).await.map_err(|error| error.to_string())
+        Ok(led.partition.copy(led.term, first, entries).await?)
     }
 
     /// Whether compacted offsets may have held a tombstone or a marker for records that are here. Kafka keeps both for
@@ -121,7 +121,7 @@ impl Copier {
     }
 
     /// Records a fault with this offset, unless the metadata has one of the kind that reaches `at_least`.
-    async fn note(&self, led: &Led, kind: FaultKind, at_least: i64, offset: i64) -> Result<(), String> {
+    async fn note(&self, led: &Led, kind: FaultKind, at_least: i64, offset: i64) -> anyhow::Result<()> {
         let (topic, partition) = (led.partition.topic(), led.partition.index());
         let known = self.links.context.metadata.image().linked(&topic).cloned();
         if known.is_some_and(|it| it.faults_of(partition).any(|it| it.kind == kind && it.offset >= at_least))
@@ -129,10 +129,7 @@ impl Copier {
             return Ok(());
         }
         let fault = Fault { partition, kind, offset: offset.max(at_least) };
-        self.links
-            .propose(LinkChange::AddFaults(vec![(topic, fault)]))
-            .await
-            .map_err(|error| error.message)?;
+        self.links.propose(LinkChange::AddFaults(vec![(topic, fault)])).await?;
         warn!(link = self.link.name, topic = led.topic, partition, "{fault}");
         Ok(())
     }

@@ -5,9 +5,11 @@
 //! may have sealed the partition.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use chronik_cluster::now_ms;
 use chronik_link::cursor::Cursor;
 use chronik_link::entries::Rejected;
@@ -94,7 +96,7 @@ impl Led {
     }
 
     /// See [`LivePartition::last_copied`]. A batch that is only in the archive is read once in a term.
-    async fn last_copied(&self) -> Result<(i64, Option<BatchHeader>), String> {
+    async fn last_copied(&self) -> anyhow::Result<(i64, Option<BatchHeader>)> {
         let end = self.partition.bounds().1;
         let read =
             if (self.partition.first_kept() + 1..=self.partition.local_log_start_offset()).contains(&end) {
@@ -103,11 +105,11 @@ impl Led {
                     return Ok(known);
                 }
                 let read = timeout(DOWNLOAD_WAIT, self.partition.last_copied()).await;
-                read.map_err(|_| "the last copied batch is being read from the object store")?
+                read.map_err(|_| anyhow!("the last copied batch is being read from the object store"))?
             } else {
                 self.partition.last_copied().await
             };
-        Ok(*self.last.lock().insert(read.map_err(|error| error.to_string())?))
+        Ok(*self.last.lock().insert(read?))
     }
 }
 
@@ -239,7 +241,7 @@ impl Copier {
         let source = &self.remote.source;
         let topology = match source.topology(Some(&Vec::from_iter(names))).await {
             Ok(topology) => topology,
-            Err(error) => return due.iter().for_each(|led| self.fail(led, error.message.clone())),
+            Err(error) => return due.iter().for_each(|led| self.fail(led, &error)),
         };
         let (mut placed, mut places) = (Vec::new(), Vec::new());
         for led in &due {
@@ -249,7 +251,7 @@ impl Copier {
                     places.push(place);
                 }
                 Err(Unplaced::Recreated) => self.suspect(led, FaultKind::Recreated, 0),
-                Err(unplaced) => self.fail(led, unplaced.to_string()),
+                Err(unplaced) => self.fail(led, unplaced),
             }
         }
         let starts = source.offsets(&places, Which::Start).await;
@@ -273,8 +275,8 @@ impl Copier {
         place: Place,
         start: Result<i64, SourceError>,
         end: Result<i64, SourceError>,
-    ) -> Result<(), String> {
-        let source = start.map_err(|error| error.message)?..end.map_err(|error| error.message)?;
+    ) -> anyhow::Result<()> {
+        let source = start?..end?;
         let (end, last) = led.last_copied().await?;
         self.links.track(led.partition.id(), led.term, |progress| {
             progress.observe(source.end, Instant::now(), now_ms());
@@ -282,7 +284,7 @@ impl Copier {
         });
         match Cursor::open(end, last, source) {
             Ok(cursor) if cursor.is_ahead_of(place.leader.epoch) => {
-                return Err("the source's leader epoch is older than that of the copied records".to_owned());
+                bail!("the source's leader epoch is older than that of the copied records");
             }
             Ok(cursor) => {
                 let mut state = self.state.lock();
@@ -306,8 +308,8 @@ impl Copier {
     }
 
     /// Closes the partition's cursor. It is opened again after a pause.
-    pub(super) fn fail(&self, led: &Led, error: String) {
-        let group = led.partition.id();
+    pub(super) fn fail(&self, led: &Led, error: impl Display) {
+        let (group, error) = (led.partition.id(), error.to_string());
         if let Some(slot) = self.state.lock().slots.get_mut(&group).filter(|slot| slot.led.term == led.term) {
             (slot.open, slot.retry_at) = (None, Instant::now() + RETRY_AFTER);
         }
@@ -332,7 +334,7 @@ impl Copier {
 
     /// Closes the cursor, and stops the partition if the fault has lasted.
     fn suspect(&self, led: &Led, kind: FaultKind, offset: i64) {
-        self.fail(led, Fault { partition: led.partition.index(), kind, offset }.to_string());
+        self.fail(led, Fault { partition: led.partition.index(), kind, offset });
         self.stop_if_certain(led, kind, offset);
     }
 

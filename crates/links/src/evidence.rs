@@ -13,6 +13,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_link::inventory::{missing_topics, topic_difference};
 use chronik_link::omission::{Omission, Resource};
 use chronik_link::promotion::{Watched, blocker};
@@ -96,11 +97,11 @@ impl Links {
     ) -> Evidence {
         let examined = match candidates.image.link(&candidates.link) {
             Some(link) => self.examine_source(link, candidates, purpose, idle, gauge).await,
-            None => Err("the link was deleted, so only --force can promote its topics".to_owned()),
+            None => Err(anyhow!("the link was deleted, so only --force can promote its topics")),
         };
         match examined {
             Ok(evidence) => evidence,
-            Err(error) => self.without_source(candidates, &error).await,
+            Err(error) => self.without_source(candidates, &error.to_string()).await,
         }
     }
 
@@ -120,7 +121,7 @@ impl Links {
         purpose: Purpose,
         idle: Duration,
         gauge: &Gauge,
-    ) -> Result<Evidence, String> {
+    ) -> anyhow::Result<Evidence> {
         let survey = self.survey(link, gauge).await?;
         let mut rest = Evidence::default();
         if purpose != Purpose::Health {

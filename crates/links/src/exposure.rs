@@ -63,7 +63,7 @@ impl Links {
             let message = format!("it is unknown whether the source protects its topics: {}", shown(cause));
             invalid(SourceUnavailable, message, "see the source's log")
         };
-        let has_login = self.has_login(link).await.map_err(unknown)?;
+        let has_login = self.has_login(link).await.map_err(|error| unknown(error.to_string()))?;
         let response = timeout(TIMEOUT, source.protection(has_login)).await;
         let response = response.map_err(|_| unknown("it did not list its ACLs in time".into()))?;
         let (theirs, their_acls) = response.map_err(|error| unknown(error.message))?;
@@ -76,9 +76,11 @@ impl Links {
         Ok(names.filter(|name| here.iter().any(|here| here.exposes(name, &there, name))).collect())
     }
 
-    async fn has_login(&self, link: &Link) -> Result<bool, String> {
+    async fn has_login(&self, link: &Link) -> anyhow::Result<bool> {
         match &link.connection.credentials {
-            Some(credentials) => self.node_credentials(&credentials.name)?.authenticates().await,
+            Some(credentials) => {
+                self.node_credentials(&credentials.name)?.authenticates().await.map_err(anyhow::Error::msg)
+            }
             None => Ok(link.connection.login.is_some() || link.connection.identity.is_some()),
         }
     }

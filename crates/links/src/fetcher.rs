@@ -56,7 +56,7 @@ pub(super) async fn run(copier: Arc<Copier>, broker: i32, task: Task) {
         for ((led, serial), result) in requested.into_iter().zip(results) {
             match result {
                 Some(Ok(fetched)) => appends.extend(copier.advance(led, serial, fetched)),
-                Some(Err(error)) => copier.fail(&led, error.message),
+                Some(Err(error)) => copier.fail(&led, error),
                 None => {}
             }
         }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_acl::{Binding, Permission};
 use chronik_admin_types::ErrorCode::NodeUnavailable;
 use chronik_admin_types::v1::AuditEntry;
@@ -53,7 +54,7 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid, task: Task) {
         // What was found stays true while the source cannot be asked.
         let mut round = Round { written: before.written, ..Round::default() };
         if let Err(error) = task.long_pass(links.follow(&link, &mut round)).await {
-            round = Round { errors: vec![error], not_copied: before.not_copied, ..round };
+            round = Round { errors: vec![error.to_string()], not_copied: before.not_copied, ..round };
         }
         // With many groups on a slow line, the rounds leave half of the time to the records.
         let pause = if round.errors.is_empty() { INTERVAL.max(began.elapsed()) } else { INTERVAL };
@@ -95,10 +96,10 @@ fn read_users(result: Result<Vec<String>, SourceError>, round: &mut Round) -> Ve
 }
 
 impl Links {
-    async fn follow(&self, link: &Link, round: &mut Round) -> Result<(), String> {
+    async fn follow(&self, link: &Link, round: &mut Round) -> anyhow::Result<()> {
         let remote = self.remote(link)?;
         let source = &remote.source;
-        let topology = source.topology(None).await.map_err(|error| format!("{error}; {}", error.remedy))?;
+        let topology = source.topology(None).await.map_err(|error| anyhow!("{error}; {}", error.remedy))?;
         let image = self.context.metadata.image();
         let (mut names, left_out) = selection::new_topics(&image, link, &topology);
         round.not_copied.extend(left_out);
@@ -251,24 +252,24 @@ impl Links {
         let Some((theirs, invalid)) = read("ACLs", described, round) else { return };
         round.not_copied.extend(invalid);
         // In this order, a client whose ACL is replaced keeps its access.
-        let copied = self.copy_acls(link, &theirs, round).await.map_err(|error| error.message);
+        let copied = self.copy_acls(link, &theirs, round).await.map_err(Into::into);
         let errors = [copied, self.revoke_acls(link, &theirs).await].into_iter().filter_map(Result::err);
         round.errors.extend(errors.map(|error| shown(format_args!("ACLs: {error}"))));
     }
 
-    async fn revoke_acls(&self, link: &Link, theirs: &BTreeSet<Binding>) -> Result<(), String> {
+    async fn revoke_acls(&self, link: &Link, theirs: &BTreeSet<Binding>) -> anyhow::Result<()> {
         let image = self.context.metadata.image();
         let revoked = acls::revoked(&image, link, theirs);
         if image.level() < SAFEGUARD_LEVEL {
             let error =
                 "some that the source has revoked still apply here; finish the upgrade, or delete them here";
-            return if self.is_any_in_force(link, &revoked) { Err(error.to_owned()) } else { Ok(()) };
+            return if self.is_any_in_force(link, &revoked) { Err(anyhow!(error)) } else { Ok(()) };
         }
         for bindings in revoked.chunks(ACLS_AT_ONCE) {
             let deleted = bindings.iter().filter(|binding| self.is_any_in_force(link, [*binding]));
             let like = Command::DeleteAcls { bindings: deleted.cloned().collect() };
             let change = LinkChange::RevokeAcls(link.id, bindings.to_vec());
-            self.propose_audited(link, change, &like).await.map_err(|error| error.message)?;
+            self.propose_audited(link, change, &like).await?;
         }
         Ok(())
     }

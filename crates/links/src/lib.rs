@@ -149,7 +149,7 @@ impl Links {
     }
 
     /// The connections to a link's source. The error says what is wrong with its certificates.
-    fn remote(&self, link: &Link) -> Result<Arc<Remote>, String> {
+    fn remote(&self, link: &Link) -> anyhow::Result<Arc<Remote>> {
         if let Some(known) = self.remotes.lock().get(&link.id).filter(|it| it.connection == link.connection) {
             return Ok(known.clone());
         }

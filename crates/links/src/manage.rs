@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_admin_types::ErrorCode::{
     InvalidRequest, LinkExists, NoArchive, SourceUnavailable, Standby, UnknownLink,
 };
@@ -243,16 +244,17 @@ impl Links {
     }
 
     /// Prepares the connections to a link's source.
-    pub(super) fn source(&self, link: &Link) -> Result<Source, String> {
-        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
+    pub(super) fn source(&self, link: &Link) -> anyhow::Result<Source> {
+        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())
+            .map_err(anyhow::Error::msg)?;
         let Some(credentials) = &link.connection.credentials else { return Ok(source) };
         Ok(source.with_credentials(self.node_credentials(&credentials.name)?))
     }
 
-    pub(super) fn node_credentials(&self, name: &str) -> Result<NodeCredentials, String> {
+    pub(super) fn node_credentials(&self, name: &str) -> anyhow::Result<NodeCredentials> {
         let file = self.context.config.get(&LINK_CREDENTIALS_FILE);
         let file =
-            file.ok_or_else(|| format!("link_credentials_file is not set on node {}", self.context.id()))?;
+            file.ok_or_else(|| anyhow!("link_credentials_file is not set on node {}", self.context.id()))?;
         Ok(NodeCredentials::new(file.into(), name.to_owned()))
     }
 
@@ -275,8 +277,12 @@ impl Links {
             invalid(InvalidRequest, shown(message), "check the link_credentials_file of every node")
         };
         let brokers: Vec<_> = connection.bootstrap.iter().map(ToString::to_string).collect();
-        let (tls, has_sasl) =
-            self.node_credentials(&name).map_err(unusable)?.check(&brokers).await.map_err(unusable)?;
+        let (tls, has_sasl) = self
+            .node_credentials(&name)
+            .map_err(|error| unusable(error.to_string()))?
+            .check(&brokers)
+            .await
+            .map_err(unusable)?;
         if connection.tls && !tls {
             return Err(unusable("TLS is requested, but they have tls = false".into()));
         }
@@ -303,7 +309,7 @@ impl Links {
 
     /// Connects to the source as the link would.
     pub async fn probe(&self, link: &Link) -> Result<(Source, Topology), ServiceError> {
-        let source = self.source(link).map_err(bad)?;
+        let source = self.source(link).map_err(|error| bad(error.to_string()))?;
         let (message, remedy) = match timeout(PROBE_TIMEOUT, source.topology(None)).await {
             Ok(Ok(topology)) => return Ok((source, topology)),
             Ok(Err(error)) => (error.message, error.remedy),

@@ -135,7 +135,7 @@ async fn read_share_groups(
 }
 
 /// Sends a request for each group, by its index, to its coordinator here. Returns the responses with the indexes.
-async fn for_each_group<T, F: Future<Output = Result<T, String>>>(
+async fn for_each_group<T, F: Future<Output = anyhow::Result<T>>>(
     groups: &Committed,
     (gauge, step): (&Gauge, &str),
     errors: &mut Vec<String>,
@@ -198,7 +198,7 @@ impl Links {
     /// Copies the settings of a Streams group that exist here. Its offsets do not depend on them, so a failure is only listed.
     async fn copy_streams_settings(&self, source: &Source, group: &SourceGroup) -> Option<Omission> {
         let copy = async {
-            let mut settings = source.group_settings(group).await.map_err(|error| error.to_string())?;
+            let mut settings = source.group_settings(group).await?;
             settings.retain(|name, _| group_config::names().any(|known| known == name));
             self.store_group_settings(&group.name, &settings).await
         };
@@ -233,10 +233,7 @@ impl Links {
             if group.is_share_group {
                 self.store_share_group(group, offsets, &limited, ends).await
             } else {
-                self.consumer_groups
-                    .store_linked_offsets(&group.name, limited, is_last)
-                    .await
-                    .map_err(|error| error.message)
+                Ok(self.consumer_groups.store_linked_offsets(&group.name, limited, is_last).await?)
             }
         };
         let results = for_each_group(committed, (gauge, "Copying offsets"), &mut round.errors, store).await;
@@ -245,7 +242,7 @@ impl Links {
         begun.map(|(at, _)| committed[at].0.name.clone()).collect()
     }
 
-    async fn stored(&self, (group, offsets): &(SourceGroup, Vec<Offset>)) -> Result<Vec<Offset>, String> {
+    async fn stored(&self, (group, offsets): &(SourceGroup, Vec<Offset>)) -> anyhow::Result<Vec<Offset>> {
         if group.is_share_group {
             self.stored_start_offsets(&group.name, offsets).await
         } else {

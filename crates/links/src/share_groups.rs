@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_link::shown;
 use chronik_link::source::{Offset, Source, SourceError, SourceGroup};
 use chronik_metadata::Command;
@@ -45,9 +46,9 @@ pub(super) async fn read(
     Ok((group, offsets))
 }
 
-fn all<T>(results: Vec<Result<T, ResponseError>>) -> Result<Vec<T>, String> {
+fn all<T>(results: Vec<Result<T, ResponseError>>) -> anyhow::Result<Vec<T>> {
     let results: Result<_, _> = results.into_iter().collect();
-    results.map_err(|error| format!("a partition here responds with {error:?}"))
+    results.map_err(|error| anyhow!("a partition here responds with {error:?}"))
 }
 
 /// The records after a share group's start offsets that it has finished at the source, and that it gets again here.
@@ -134,7 +135,7 @@ impl Links {
         offsets: &[Offset],
         limited: &[Offset],
         ends: &Ends,
-    ) -> Result<bool, String> {
+    ) -> anyhow::Result<bool> {
         let has_begun =
             self.describe_shares(&group.name, offsets).await?.iter().any(|(_, here)| here.has_begun);
         let copies = limited.iter().filter_map(|offset| {
@@ -158,7 +159,7 @@ impl Links {
         &self,
         group: &str,
         offsets: &[Offset],
-    ) -> Result<Vec<Offset>, String> {
+    ) -> anyhow::Result<Vec<Offset>> {
         let begun = self
             .describe_shares(group, offsets)
             .await?
@@ -177,7 +178,7 @@ impl Links {
         &self,
         group: &str,
         offsets: &[Offset],
-    ) -> Result<Vec<(Offset, ShareOffsets)>, String> {
+    ) -> anyhow::Result<Vec<(Offset, ShareOffsets)>> {
         let (offsets, partitions): (Vec<_>, Vec<_>) = offsets
             .iter()
             .filter_map(|offset| Some((offset.clone(), (self.topic_id(offset)?, offset.1))))
@@ -190,13 +191,13 @@ impl Links {
         &self,
         name: &str,
         settings: &BTreeMap<String, String>,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let image = self.context.metadata.image();
         let theirs: BTreeMap<_, _> =
             settings.iter().map(|(name, value)| (name.clone(), Some(value.clone()))).collect();
         let mut changes =
             group_config::validated(&self.context.config, &image, name, theirs).map_err(|failure| {
-                format!(
+                anyhow!(
                     "its settings cannot be copied: {}; change them at the source",
                     failure.message.unwrap_or_default()
                 )
@@ -207,7 +208,8 @@ impl Links {
             return Ok(());
         }
         let command = Command::AlterGroupConfig { group: name.to_owned(), changes };
-        self.context.metadata.propose(command, METADATA_TIMEOUT).await.map(drop).map_err(|e| e.to_string())
+        self.context.metadata.propose(command, METADATA_TIMEOUT).await?;
+        Ok(())
     }
 }
 

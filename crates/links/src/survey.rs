@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use chronik_acl::{Binding, ResourceType};
 use chronik_config::{NodeConfig, kafka_settings};
 use chronik_link::selection::is_selected;
@@ -88,10 +89,10 @@ fn hidden(kind: &str, names: BTreeSet<&String>) -> Vec<String> {
 }
 
 impl Links {
-    pub(super) async fn survey<'s>(&self, link: &'s Link, gauge: &'s Gauge) -> Result<Survey<'s>, String> {
+    pub(super) async fn survey<'s>(&self, link: &'s Link, gauge: &'s Gauge) -> anyhow::Result<Survey<'s>> {
         *gauge.lock() = "Reading the source's topics".into();
         let (remote, began) = (self.remote(link)?, Instant::now());
-        let topology = remote.source.topology(None).await.map_err(|error| error.message)?;
+        let topology = remote.source.topology(None).await?;
         let patience = (PASSES_WITHIN + began.elapsed() * PASSES_WITHIN_REQUESTS).min(MAX_PATIENCE);
         let patience = if link.is_paused { Duration::ZERO } else { patience };
         Ok(Survey { link, topology, patience, gauge, remote })
@@ -238,14 +239,14 @@ impl Survey<'_> {
 
     /// Checks that each partition of the offsets topic is led as the topology says. With `stable`, waits for the
     /// transactions that are open in it: a group's first offset in a partition is invisible until it is committed.
-    async fn check_coordinators(&self, topology: &Topology, stable: bool) -> Result<(), String> {
+    async fn check_coordinators(&self, topology: &Topology, stable: bool) -> anyhow::Result<()> {
         let Some(topic) = topology.topics.get(CONSUMER_OFFSETS) else { return Ok(()) };
         let place = |index| topology.place(CONSUMER_OFFSETS, topic.id, index);
         let places: Result<Vec<Place>, _> = (0..topic.leaders.len() as i32).map(place).collect();
-        let places = places.map_err(|_| "some groups have no coordinator at the source")?;
+        let places = places.map_err(|_| anyhow!("some groups have no coordinator at the source"))?;
         let all = |found: Vec<Result<i64, SourceError>>| {
             let offsets: Result<Vec<i64>, _> = found.into_iter().collect();
-            offsets.map_err(|error| format!("a coordinator of the source is not ready: {error}"))
+            offsets.map_err(|error| anyhow!("a coordinator of the source is not ready: {error}"))
         };
         let ends = all(self.source().offsets(&places, Which::End).await)?;
         if !stable {
@@ -259,9 +260,7 @@ impl Survey<'_> {
             };
             if !Backoff::fixed(CHECK_INTERVAL).pause_before(deadline).await {
                 let remedy = "let its producer finish, or wait for its timeout";
-                return Err(format!(
-                    "a transaction is open in the source's {CONSUMER_OFFSETS}-{index}; {remedy}"
-                ));
+                bail!("a transaction is open in the source's {CONSUMER_OFFSETS}-{index}; {remedy}");
             }
         }
     }

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{Context as _, anyhow, bail};
 use chronik_admin_types::ErrorCode::{NotLinked, VerificationFailed, VerificationIncomplete};
 use chronik_admin_types::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
 use chronik_cluster::calls::{PeerError, Timeouts};
@@ -18,7 +19,7 @@ use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchError, batches};
 use chronik_metadata::link::{Link, LinkChange};
 use chronik_metadata::{MetadataImage, Topic, compaction};
-use chronik_partition::{Isolation, LivePartition, ReadError};
+use chronik_partition::{Isolation, LivePartition};
 use chronik_raft::GroupId;
 use chronik_util::blocking;
 use chronik_util::retry::Backoff;
@@ -82,27 +83,27 @@ pub(super) fn origin<'i>(
     })
 }
 
-async fn locate(source: &Source, topic: &str, id: Uuid, partition: i32) -> Result<Place, String> {
-    let topology = source.topology(Some(&[topic])).await.map_err(|error| error.message)?;
-    topology.place(topic, id, partition).map_err(|unplaced| unplaced.to_string())
+async fn locate(source: &Source, topic: &str, id: Uuid, partition: i32) -> anyhow::Result<Place> {
+    let topology = source.topology(Some(&[topic])).await?;
+    Ok(topology.place(topic, id, partition)?)
 }
 
-async fn look_up(source: &Source, place: &Place, which: Which) -> Result<i64, String> {
+async fn look_up(source: &Source, place: &Place, which: Which) -> anyhow::Result<i64> {
     let found = source.offsets(std::slice::from_ref(place), which).await.pop();
-    found.ok_or_else(String::new)?.map_err(|error| error.message)
+    Ok(found.context("the source's response lacks the partition")??)
 }
 
-async fn bounds(source: &Source, place: &Place) -> Result<Bounds, String> {
+async fn bounds(source: &Source, place: &Place) -> anyhow::Result<Bounds> {
     let found = source.bounds(std::slice::from_ref(place)).await.pop();
-    found.ok_or_else(String::new)?.map_err(|error| error.message)
+    Ok(found.context("the source's response lacks the partition")??)
 }
 
 async fn hashed(
     side: &str,
     work: impl FnOnce() -> Result<Page, BatchError> + Send + 'static,
-) -> Result<Page, String> {
-    let page = blocking::run(work).await.ok_or("the node is stopping")?;
-    page.map_err(|error| format!("a batch {side} cannot be read: {error}"))
+) -> anyhow::Result<Page> {
+    let page = blocking::run(work).await.context("the node is stopping")?;
+    page.map_err(|error| anyhow!("a batch {side} cannot be read: {error}"))
 }
 
 impl Links {
@@ -141,7 +142,7 @@ impl Links {
             Ok(result) if result.done && result.differing_records == 0 => {
                 self.check_complete(&result).await.map(|()| result)
             }
-            Err(error) if error.code == VerificationFailed => Err(error.message),
+            Err(error) if error.code == VerificationFailed => Err(error.into()),
             other => return other,
         };
         checked.map_err(|cause| {
@@ -150,22 +151,22 @@ impl Links {
         })
     }
 
-    async fn check_complete(&self, result: &LinkVerification) -> Result<(), String> {
+    async fn check_complete(&self, result: &LinkVerification) -> anyhow::Result<()> {
         if let Some(error) = LinkVerdict::new(vec![result.clone()], Vec::new(), Vec::new()).errors.pop() {
-            return Err(error);
+            bail!(error);
         }
         let (image, LinkVerification { topic: name, partition, .. }) =
             (self.context.metadata.image(), result);
-        let topic = image.topic(name).ok_or("the topic was deleted")?;
-        let (link, source_id, _) = origin(&image, topic).ok_or("the link was deleted")?;
+        let topic = image.topic(name).context("the topic was deleted")?;
+        let (link, source_id, _) = origin(&image, topic).context("the link was deleted")?;
         let source = &self.remote(link)?.source;
-        let topology = source.topology(Some(&[name])).await.map_err(|error| error.message)?;
-        let place = topology.place(name, source_id, *partition).map_err(|unplaced| unplaced.to_string())?;
+        let topology = source.topology(Some(&[name])).await?;
+        let place = topology.place(name, source_id, *partition)?;
         let Bounds { log_start, log_end, .. } = bounds(source, &place).await?;
         log_start_difference(result.from_offset.min(log_end), 0..=log_start)
             .map(|text| format!("{name}-{partition}: {text}"))
             .or_else(|| topic_difference(&image, topic, &topology, &self.context.topic_defaults()))
-            .map_or(Ok(()), Err)
+            .map_or(Ok(()), |difference| Err(anyhow!(difference)))
     }
 
     pub(super) async fn verify_here(
@@ -176,7 +177,7 @@ impl Links {
         let (id, links, image) = (self.run_id(id.as_deref()), self.clone(), self.context.metadata.image());
         let (topic, partition, _) = image.partition(group).ok_or("its topic was deleted")?;
         let begin = |gauge| async move { links.compare_records(group, &gauge).await };
-        let result = match self.verifications.poll(id, group, begin).await.map_err(|error| error.message)? {
+        let result = match self.verifications.poll(id, group, begin).await.map_err(PeerError::other)? {
             Polled::Running(so_far) => so_far,
             Polled::Done(Err(_)) if !self.context.leads(group) => return Err(PeerError::NotLeader),
             Polled::Done(result) => result?,
@@ -207,7 +208,7 @@ impl Links {
             if linked
                 .is_some_and(|it| it.faults_of(run.place.partition).any(|it| it.kind.needs_verification()))
             {
-                self.propose(LinkChange::Verified(group, run.end)).await.map_err(|error| error.message)?;
+                self.propose(LinkChange::Verified(group, run.end)).await.map_err(PeerError::other)?;
             }
         }
         Ok(result)
@@ -254,7 +255,7 @@ impl Run {
         LinkVerification { not_yet_copied: (self.goal - self.end.max(result.to_offset)).max(0), ..result }
     }
 
-    async fn read(&mut self, side: Side, offset: i64, is_last_attempt: bool) -> Result<(), String> {
+    async fn read(&mut self, side: Side, offset: i64, is_last_attempt: bool) -> anyhow::Result<()> {
         let is_beyond = offset >= self.end || (side == Side::Source && offset >= self.source_end);
         if is_beyond && self.limits[side as usize].is_none() {
             self.limits[side as usize] = Some(match side {
@@ -271,15 +272,15 @@ impl Run {
             Side::Source => self.read_source(offset, is_last_attempt).await?,
         };
         if page.end <= offset {
-            return Err(format!("no records are returned at offset {offset}"));
+            bail!("no records are returned at offset {offset}");
         }
         self.comparison.add(side, page);
         Ok(())
     }
 
-    async fn read_here(&self, offset: i64) -> Result<Page, String> {
+    async fn read_here(&self, offset: i64) -> anyhow::Result<Page> {
         let read = self.partition.read_records(offset, PAGE_BYTES, true, Isolation::ReadCommitted).await;
-        let slice = read.map_err(|error: ReadError| error.to_string())?;
+        let slice = read?;
         let work = move || {
             let batches = slice.batches().map(|batch| batch.map(|batch| (batch.header, batch.rest())));
             let aborted = slice.aborted.iter().map(|aborted| (aborted.first, aborted.producer_id)).collect();
@@ -288,7 +289,7 @@ impl Run {
         hashed("here", work).await
     }
 
-    async fn read_source(&mut self, offset: i64, is_last_attempt: bool) -> Result<Page, String> {
+    async fn read_source(&mut self, offset: i64, is_last_attempt: bool) -> anyhow::Result<Page> {
         sleep_until(self.not_before).await;
         let (sent, max_bytes) = (Instant::now(), self.remote.throttle.lock().limit(PAGE_BYTES));
         let requested = [(self.place.clone(), Position { offset, last_epoch: -1, max_bytes })];
@@ -296,10 +297,7 @@ impl Run {
         let mut backoff = Backoff::fixed(CHECK_INTERVAL);
         let fetched = loop {
             let response = self.remote.source.fetch(self.place.leader.broker, &requested, options).await;
-            match response
-                .and_then(|mut all| all.pop().flatten().transpose())
-                .map_err(|error| error.message)?
-            {
+            match response.and_then(|mut all| all.pop().flatten().transpose())? {
                 Some(fetched) if !fetched.records.is_empty() => break fetched,
                 Some(empty) => {
                     if offset >= look_up(&self.remote.source, &self.place, Which::LocalStart).await? {
@@ -307,12 +305,12 @@ impl Run {
                     }
                     // A slow remote read looks the same as offsets without records.
                     if sent.elapsed() >= MAX_REMOTE_READ {
-                        return Err(format!("the source's remote storage does not return offset {offset}"));
+                        bail!("the source's remote storage does not return offset {offset}");
                     }
                     backoff.pause().await;
                 }
                 None if sent.elapsed() < MAX_THROTTLED => backoff.pause().await,
-                None => return Err("a quota of the source rejects the link's fetches".to_owned()),
+                None => bail!("a quota of the source rejects the link's fetches"),
             }
         };
         self.not_before = self.remote.throttle.lock().count(fetched.records.len(), sent);

@@ -16,6 +16,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use bytes::Bytes;
 use chronik_admin_types::units::count;
 use chronik_node::base::partitions::worklist::Worklist;
@@ -85,13 +86,13 @@ impl Due {
 }
 
 /// Lets the next pass repeat the purges that have failed, and returns the outcome of this one.
-pub fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> Result<(), String> {
+pub fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> anyhow::Result<()> {
     for (group, _) in failures {
         tried.remove(group);
     }
     let Some((group, cause)) = failures.iter().min() else { return Ok(()) };
     let logs = count(failures.len() as u64, "log");
-    Err(format!("cannot free the disk space of {logs}; Raft group {group}: {cause}"))
+    Err(anyhow!("cannot free the disk space of {logs}; Raft group {group}: {cause}"))
 }
 
 pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {

@@ -29,6 +29,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use futures::{StreamExt, stream};
 use tracing::info;
 
@@ -84,7 +85,7 @@ impl Maintenance {
     }
 
     /// Replaces this node's corrupt replicas, one after the other.
-    async fn renew_corrupt(self: Arc<Self>) -> Result<(), String> {
+    async fn renew_corrupt(self: Arc<Self>) -> anyhow::Result<()> {
         self.history.record_corruption();
         let mut result = Ok(());
         for group in self.context.partitions.damaged() {
@@ -137,12 +138,12 @@ impl Maintenance {
 
     /// Asks the metadata for a new replica in place of the corrupt one, unless the group has another leader
     /// than `leader` by now.
-    async fn renew(&self, leader: BrokerId, group: GroupId) -> Result<(), String> {
+    async fn renew(&self, leader: BrokerId, group: GroupId) -> anyhow::Result<()> {
         let image = self.context.metadata.image();
         let still = self.renewal(&image, group).is_some_and(|(now, _)| now == leader);
         let Some((_, _, partition)) = image.partition(group).filter(|_| still) else { return Ok(()) };
         let result = self.context.metadata.propose(replacement(partition, self.context.id()), TIMEOUT).await;
-        result.map_err(|e| format!("cannot replace the corrupt replica of Raft group {group}: {e}"))?;
+        result.map_err(|e| anyhow!("cannot replace the corrupt replica of Raft group {group}: {e}"))?;
         info!(group, "a new replica takes the place of the damaged one on this node");
         Ok(())
     }

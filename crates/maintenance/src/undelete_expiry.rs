@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use tracing::debug;
 
 use super::Maintenance;
@@ -32,13 +33,13 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
 }
 
 impl Maintenance {
-    async fn forget_if_over(&self, partition: Arc<LivePartition>) -> Result<(), String> {
+    async fn forget_if_over(&self, partition: Arc<LivePartition>) -> anyhow::Result<()> {
         if let Some(deleted) = partition.deleted().filter(|_| partition.ready_term().is_some())
             && self.is_over(&partition, deleted)
         {
             let result = partition.forget_deleted().await;
             result.map_err(|e| {
-                format!("cannot remove the deleted records of {}: {e}", self.name_of(&partition))
+                anyhow!("cannot remove the deleted records of {}: {e}", self.name_of(&partition))
             })?;
             debug!(group = partition.id(), "deleted records can no longer be undeleted");
         }

@@ -40,7 +40,7 @@ pub struct VerifyRequest {
     given_up_in: Option<u64>,
 }
 
-/// The reply says whether the replica passed.
+// The reply says whether the replica passed.
 json_call!(Method::Vouch, VerifyRequest => bool);
 
 impl VerifyRequest {

@@ -29,7 +29,7 @@ pub trait RemoteLogReader: Send + Sync {
         partition: i32,
         offset: i64,
         max_bytes: usize,
-    ) -> BoxFuture<'_, Result<Bytes, String>>;
+    ) -> BoxFuture<'_, anyhow::Result<Bytes>>;
 
     /// The timestamp of the first batch of the remote segment that has `offset`, if it is available without a
     /// download of the segment. No checksum covers it.
@@ -63,7 +63,7 @@ impl LivePartition {
             return Err(ReadError::Remote("no object store is configured".to_owned()));
         };
         let read = remote_log.read(self.topic, self.index, offsets.start, max_bytes).await;
-        let records = read.map_err(ReadError::Remote)?;
+        let records = read.map_err(|error| ReadError::Remote(error.to_string()))?;
         let wanted = batches(&records).flatten().take_while(|(header, _)| header.base_offset < offsets.end);
         let piece = |(header, range): (BatchHeader, Range<usize>)| Piece {
             first: header.base_offset,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use anyhow::anyhow;
 use chronik_cluster::discovery::Resolver;
 use chronik_util::HostPort;
 use parking_lot::Mutex;
@@ -109,8 +110,11 @@ impl Dns {
         Arc::new(move |_| {
             let state = dns.0.lock();
             let records = state.outdated.clone().unwrap_or_else(|| state.records());
-            let found =
-                if state.failing.contains(&machine) { Err("the lookup failed".into()) } else { Ok(records) };
+            let found = if state.failing.contains(&machine) {
+                Err(anyhow!("the lookup failed"))
+            } else {
+                Ok(records)
+            };
             Box::pin(std::future::ready(found))
         })
     }

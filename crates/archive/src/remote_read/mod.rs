@@ -13,6 +13,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use anyhow::{Context as _, anyhow};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -107,10 +108,10 @@ struct Wanted {
 
 impl CachedSegment {
     /// Reads whole batches, about `max_bytes` of them, that include the one with `offset`.
-    pub async fn read(self, offset: i64, max_bytes: usize) -> Result<Bytes, String> {
+    pub async fn read(self, offset: i64, max_bytes: usize) -> anyhow::Result<Bytes> {
         let Self { local, until } = self;
         let records = blocking::run(move || local.read(offset, max_bytes)).await;
-        let mut records = records.ok_or("the node is stopping")?.map_err(|e| e.to_string())?;
+        let mut records = records.context("the node is stopping")??;
         let (mut has, mut end) = (false, 0);
         for (header, range) in batches(&records).flatten() {
             // Beyond that, another object has the records that count.
@@ -121,7 +122,7 @@ impl CachedSegment {
             end = range.end;
         }
         records.truncate(end);
-        if has { Ok(records) } else { Err(format!("offset {offset} is missing from the archive")) }
+        if has { Ok(records) } else { Err(anyhow!("offset {offset} is missing from the archive")) }
     }
 }
 

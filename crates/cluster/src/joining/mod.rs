@@ -196,7 +196,8 @@ impl JoiningNode {
                     let response = hello::query(&dialer, &address, me).await;
                     (address, response)
                 };
-                let responses = join_all(discovery.addresses().await?.into_iter().map(query)).await;
+                let addresses = discovery.addresses().await.map_err(|error| error.to_string())?;
+                let responses = join_all(addresses.into_iter().map(query)).await;
                 let with_cluster = responses.iter().filter_map(|(address, response)| {
                     let response = response.as_ref().ok().filter(|response| response.cluster.is_some())?;
                     Some((response.node_id, address.clone()))

@@ -17,6 +17,7 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_util::blocking;
 use futures::future::join_all;
 use futures::{StreamExt, stream};
@@ -114,7 +115,7 @@ impl Maintenance {
     }
 
     /// Cleans what this node's replicas were asked to clean, one after the other.
-    pub async fn clean_all(&self) -> Result<(), String> {
+    pub async fn clean_all(&self) -> anyhow::Result<()> {
         let mut result = Ok(());
         let (image, defaults) = (self.context.metadata.image(), self.context.topic_defaults());
         for partition in self.cleaning_worklist.due(|partition| partition.cleaning().is_some()) {
@@ -125,7 +126,7 @@ impl Maintenance {
             // A follower may still be catching up after a snapshot.
             if let Some(end) = partition.ready_term().and_then(|_| partition.lost_prefix_end()) {
                 let name = self.name_of(&partition);
-                result = Err(format!(
+                result = Err(anyhow!(
                     "the leader of {name} has lost the compacted records before offset {end}; see the known issues"
                 ));
                 continue;
@@ -257,7 +258,7 @@ impl Maintenance {
     }
 
     /// Cleans this node's replica as far as its leader has asked for.
-    async fn clean(&self, partition: &LivePartition, compaction: &Compaction) -> Result<(), String> {
+    async fn clean(&self, partition: &LivePartition, compaction: &Compaction) -> anyhow::Result<()> {
         let Some((order, group)) = partition.cleaning().zip(partition.group()) else { return Ok(()) };
         let (id, me, now_ms) = (partition.id(), replica(group.me()), now_ms());
         let before = self.progress(partition).unwrap_or_default();
@@ -267,7 +268,7 @@ impl Maintenance {
         }
         let wal = self.context.groups.wal();
         let log = partition.clean(wal, before).await;
-        let log = log.map_err(|e| format!("cannot compact {}: {e}", self.name_of(partition)))?;
+        let log = log.map_err(|e| anyhow!("cannot compact {}: {e}", self.name_of(partition)))?;
         let is_done = log.fulfils(&order);
         let waited = self.cleaned.of(id).and_then(|progress| progress.waits_since_ms);
         let waits_since_ms = (!is_done).then(|| waited.unwrap_or(now_ms));

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context as _;
 use chronik_util::blocking;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::warn;
@@ -48,23 +49,19 @@ pub(super) async fn run(context: Arc<Context>, task: Task) {
     }
 }
 
-async fn free_space(context: &Arc<Context>, progress: &mut Progress) -> Result<(), String> {
+async fn free_space(context: &Arc<Context>, progress: &mut Progress) -> anyhow::Result<()> {
     let (measured, mut updated) = (context.clone(), std::mem::take(progress));
     if context.metadata.image().deleted_topics().is_empty() {
         return Ok(());
     }
     let check = move || (due(&measured, &mut updated), updated);
-    let (topics, updated) = blocking::run(check).await.ok_or("the node is stopping")?;
+    let (topics, updated) = blocking::run(check).await.context("the node is stopping")?;
     if topics.is_empty() {
         *progress = updated;
         return Ok(());
     }
     warn!(topics = ?topics.keys(), "the disk is low: deleted topics can no longer be undeleted");
-    context
-        .metadata
-        .propose(Command::ForgetTopics { topics }, TIMEOUT)
-        .await
-        .map_err(|error| error.to_string())?;
+    context.metadata.propose(Command::ForgetTopics { topics }, TIMEOUT).await?;
     // The next check must see the space that these topics free.
     if context.read_index.clone().confirm().await {
         drop(timeout(ERASURE_TIMEOUT, erase_wal(context)).await);

@@ -11,6 +11,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_config::settings::ERASE_WITHIN;
 use chronik_util::blocking;
 
@@ -63,11 +64,11 @@ impl Maintenance {
         blocking::run(move || ended.save()).await;
     }
 
-    async fn purge_deleted(&self) -> Result<(), String> {
+    async fn purge_deleted(&self) -> anyhow::Result<()> {
         let purge = async |partition: Arc<LivePartition>| {
             let result = partition.purge_deleted().await;
             result.map_err(|e| {
-                format!("deleted records of {} stay on this disk: {e}", self.name_of(&partition))
+                anyhow!("deleted records of {} stay on this disk: {e}", self.name_of(&partition))
             })
         };
         for_each(self.context.partitions.all(), AT_ONCE, purge).await

@@ -12,6 +12,7 @@ mod baselines;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use futures::StreamExt;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -83,7 +84,7 @@ async fn follow_changes(maintenance: Arc<Maintenance>, task: Task) {
 
 impl Maintenance {
     /// Checks each partition that this node leads once, and deletes its expired records.
-    pub async fn enforce_retention(&self) -> Result<(), String> {
+    pub async fn enforce_retention(&self) -> anyhow::Result<()> {
         let apply = async |partition: Arc<LivePartition>| {
             // Most partitions have nothing to delete and never wait: a round over thousands of them would block the thread.
             tokio::task::yield_now().await;
@@ -97,7 +98,7 @@ impl Maintenance {
         result
     }
 
-    async fn free_disks_of_copies(self: Arc<Self>) -> Result<(), String> {
+    async fn free_disks_of_copies(self: Arc<Self>) -> anyhow::Result<()> {
         let image = self.context.metadata.image();
         let linked = image.linked_topics().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group);
         let due: Vec<_> = linked
@@ -112,7 +113,7 @@ impl Maintenance {
     }
 
     /// Lets the replicas drop what is old enough to be in the object store alone.
-    async fn free_disks(&self, partition: &LivePartition) -> Result<(), String> {
+    async fn free_disks(&self, partition: &LivePartition) -> anyhow::Result<()> {
         // What can be undeleted may not be in the archive, and cannot leave the disks after later records.
         if partition.ready_term().is_none() || partition.deleted().is_some() {
             return Ok(());
@@ -147,14 +148,14 @@ impl Maintenance {
         &self,
         partition: &LivePartition,
         deletion: impl Future<Output = Result<i64, DeleteError>>,
-    ) -> Result<Option<i64>, String> {
+    ) -> anyhow::Result<Option<i64>> {
         let cause = match timeout(TIMEOUT, deletion).await {
             Ok(Ok(start)) => return Ok(Some(start)),
             Ok(Err(DeleteError::NotLeader)) => return Ok(None),
             Ok(Err(error)) => error.to_string(),
             Err(_) => "no quorum is responding".to_owned(),
         };
-        Err(format!("cannot delete records of {}: {cause}", self.name_of(partition)))
+        Err(anyhow!("cannot delete records of {}: {cause}", self.name_of(partition)))
     }
 
     /// The offset below which records may be in the object store alone.
@@ -229,7 +230,7 @@ impl Maintenance {
         }
     }
 
-    async fn delete_expired(&self, partition: &Arc<LivePartition>) -> Result<(), String> {
+    async fn delete_expired(&self, partition: &Arc<LivePartition>) -> anyhow::Result<()> {
         let (_lock, group) = (partition.lock_log_start().await, partition.id());
         if partition.ready_term().is_none() {
             partition.reset_source_silence();

@@ -23,7 +23,8 @@ pub const TIMEOUT: Duration = Duration::from_secs(4);
 const MAX_LISTED: usize = 100;
 
 /// Why a service did not carry out an operator's request.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
 pub struct ServiceError {
     pub kind: ErrorKind,
     /// A stable code, such as `unknown_topic`.

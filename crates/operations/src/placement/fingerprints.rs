@@ -77,7 +77,7 @@ impl Placement {
     pub(super) async fn fingerprints(
         &self,
         prefixes: Vec<(BrokerId, Prefix)>,
-    ) -> Result<BTreeMap<(BrokerId, Prefix), Fingerprint>, String> {
+    ) -> anyhow::Result<BTreeMap<(BrokerId, Prefix), Fingerprint>> {
         let mut by_node: BTreeMap<BrokerId, BTreeSet<Prefix>> = BTreeMap::new();
         for (node, prefix) in prefixes {
             by_node.entry(node).or_default().insert(prefix);
@@ -87,7 +87,7 @@ impl Placement {
             response
                 .map(|found| found.into_iter().map(|(prefix, it)| ((node, prefix), it)).collect::<Vec<_>>())
         });
-        Ok(try_join_all(calls).await.map_err(|e| e.to_string())?.into_iter().flatten().collect())
+        Ok(try_join_all(calls).await?.into_iter().flatten().collect())
     }
 
     /// Reports the fingerprints of this node's logs.

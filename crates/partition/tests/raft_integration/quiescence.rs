@@ -91,6 +91,7 @@ async fn assert_order_of_messages(kind: u32, has_changed: impl Fn(&Node) -> bool
             commit: None,
             entries,
         })))
+        .map(Result::unwrap)
     };
     // Shared, because it can complete in its first poll if this thread is preempted.
     let first = append(last.index, kind).shared();
@@ -98,7 +99,7 @@ async fn assert_order_of_messages(kind: u32, has_changed: impl Fn(&Node) -> bool
     until("it has changed its phase", || has_changed(cluster.node(follower))).await;
     let responses = tokio::join!(biased; append(last.index + 1, DATA), first);
     for response in <[_; 2]>::from(responses) {
-        assert!(matches!(response, Ok(Body::AppendReply(reply)) if reply.status() == Status::Success));
+        assert!(matches!(response, Body::AppendReply(reply) if reply.status() == Status::Success));
     }
 }
 

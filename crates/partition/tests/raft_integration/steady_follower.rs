@@ -43,7 +43,7 @@ fn append(term: u64, prev: (u64, u64), entries: &[(u64, u64)], commit: (u64, u64
     })
 }
 
-fn status(response: Result<Body, String>) -> Status {
+fn status(response: anyhow::Result<Body>) -> Status {
     match response {
         Ok(Body::AppendReply(reply)) => reply.status(),
         other => panic!("{other:?}"),

@@ -15,7 +15,9 @@ use crate::wire::envelope::Body;
 impl Replicas for Groups {
     fn deliver(&self, id: GroupId, to: RaftNodeId, message: Body) -> BoxFuture<Result<Body, String>> {
         let rejection = match self.get(id) {
-            Some(group) if group.me() == to => return Box::pin(async move { group.handle(message).await }),
+            Some(group) if group.me() == to => {
+                return Box::pin(async move { group.handle(message).await.map_err(|e| e.to_string()) });
+            }
             // Votes and acknowledgements count for one replica. Its successor on this node must not give them.
             Some(group) => format!("the replica of group {id} here is {}, not {to}", group.me()),
             None => format!("group {id} is not on this node"),

@@ -55,7 +55,7 @@ impl Group {
 
     async fn change(self: &Arc<Self>, change: Change) -> Result<(), ChangeError> {
         let failed = |why: String| ChangeError { group: self.id(), why };
-        let instance = self.awake().await.map_err(failed)?;
+        let instance = self.awake().await.map_err(|e| failed(e.to_string()))?;
         let mut backoff = Backoff::doubling(Duration::from_millis(1), Duration::from_millis(50));
         loop {
             match instance.raft.change_membership(change.clone(), false).await {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_util::retry::Backoff;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -74,27 +75,27 @@ impl Group {
     ///
     /// # Errors
     /// Why the group has ended. One that cannot be woken ends.
-    pub(crate) async fn awake(self: &Arc<Self>) -> Result<Arc<Instance>, String> {
+    pub(crate) async fn awake(self: &Arc<Self>) -> anyhow::Result<Arc<Instance>> {
         self.awake_for(Use::Control).await
     }
 
     /// Like [`Group::awake`], which stands for [`Use::Control`].
-    pub(crate) async fn awake_for(self: &Arc<Self>, purpose: Use) -> Result<Arc<Instance>, String> {
+    pub(crate) async fn awake_for(self: &Arc<Self>, purpose: Use) -> anyhow::Result<Arc<Instance>> {
         let instance = match self.instance() {
             Some(instance) => instance,
             // In a task, because openraft must start on the group's runtime, and must not be left half started.
-            None => self.runtime.spawn(self.clone().wake()).await.map_err(|e| e.to_string())??,
+            None => self.runtime.spawn(self.clone().wake()).await??,
         };
         instance.note_use(purpose);
         Ok(instance)
     }
 
-    async fn wake(self: Arc<Self>) -> Result<Arc<Instance>, String> {
+    async fn wake(self: Arc<Self>) -> anyhow::Result<Arc<Instance>> {
         let _transition = self.transition.lock().await;
         if let Err(why) = self.run_change(Event::Wake).await {
             self.finish(format!("it could not be woken: {why}"));
         }
-        self.instance().ok_or_else(|| self.why_ended.get().cloned().unwrap_or_default())
+        self.instance().ok_or_else(|| anyhow!(self.why_ended.get().cloned().unwrap_or_default()))
     }
 
     /// Wakes a new replica, unless it can begin quiesced. The current runtime must be the group's.

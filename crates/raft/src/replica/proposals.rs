@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
+use anyhow::anyhow;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use openraft::ServerState;
@@ -101,7 +102,7 @@ impl Group {
             drop(in_order);
             return response.await.map_err(|_| self.why_dropped(term));
         }
-        let stopped = |why: String| ProposeError::Stopped { group: self.id(), why };
+        let stopped = |why: anyhow::Error| ProposeError::Stopped { group: self.id(), why: why.to_string() };
         let instance = self.awake_for(Use::Replication).await.map_err(stopped)?;
         drop(in_order);
         self.propose_to(&instance, term, command).await
@@ -150,7 +151,7 @@ impl Group {
                 {
                     // If no quorum has responded in time, the proposal is tried again as long as this node
                     // leads.
-                    self.renew_lease(instance).await.map_err(stopped)?;
+                    self.renew_lease(instance).await.map_err(|e| stopped(e.to_string()))?;
                 }
                 Ok(Err(_)) => return Err(ProposeError::NotLeader { group: self.id(), term }),
                 Err(_) => return Err(stopped("the proposal was dropped".into())),
@@ -163,15 +164,15 @@ impl Group {
     ///
     /// A busy node would not answer several heartbeats any sooner than one. The heartbeat is therefore only repeated by
     /// a further call, in case this one was lost.
-    async fn renew_lease(&self, instance: &Instance) -> Result<(), String> {
+    async fn renew_lease(&self, instance: &Instance) -> anyhow::Result<()> {
         let started = TypeConfig::now();
-        instance.raft.trigger().heartbeat().await.map_err(|e| e.to_string())?;
+        instance.raft.trigger().heartbeat().await?;
         let acked = |m: &openraft::RaftMetrics<TypeConfig>| {
             m.last_quorum_acked.is_some_and(|at| at.into_inner() >= started)
         };
         let wait = instance.raft.wait(Some(self.election_timeout));
         match wait.metrics(|m| m.state != ServerState::Leader || acked(m), "a quorum has answered").await {
-            Err(WaitError::ShuttingDown) => Err("it is shutting down".into()),
+            Err(WaitError::ShuttingDown) => Err(anyhow!("it is shutting down")),
             Ok(_) | Err(WaitError::Timeout(..)) => Ok(()),
         }
     }

@@ -6,6 +6,7 @@ use std::io;
 use std::sync::Arc;
 use std::task::Poll;
 
+use anyhow::{anyhow, bail};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, TransferLeaderRequest, VoteRequest};
 use prost::Message;
 
@@ -25,7 +26,7 @@ impl Group {
     ///
     /// # Errors
     /// Why there is none.
-    pub async fn handle(self: &Arc<Self>, message: Body) -> Result<Body, String> {
+    pub async fn handle(self: &Arc<Self>, message: Body) -> anyhow::Result<Body> {
         match message {
             Body::Append(append) if self.confirms(&append) => Ok(Body::AppendReply(wire::AppendReply {
                 status: Status::Success.into(),
@@ -37,7 +38,7 @@ impl Group {
             Body::Vote(vote) => Box::pin(self.handle_vote(vote)).await,
             Body::TransferLeader(transfer) => Box::pin(self.handle_transfer(transfer)).await,
             Body::Snapshot(snapshot) => Box::pin(self.handle_snapshot(snapshot)).await,
-            _ => Err("a message of this kind is not for a group".into()),
+            _ => Err(anyhow!("a message of this kind is not for a group")),
         }
     }
 
@@ -46,7 +47,7 @@ impl Group {
         self.log().id_at(entry.index).is_ok_and(|id| id.is_some_and(|id| id.term == entry.term))
     }
 
-    async fn handle_append(self: &Arc<Self>, append: wire::Append) -> Result<Body, String> {
+    async fn handle_append(self: &Arc<Self>, append: wire::Append) -> anyhow::Result<Body> {
         let entries: io::Result<Vec<_>> = append.entries.into_iter().map(entry_from_wire).collect();
         let (vote, prev_log_id) = (vote_of_leader(append.vote)?, id_from_wire(append.prev));
         let mut entries = entries.map_err(|error| {
@@ -55,10 +56,10 @@ impl Group {
             if let Some(node) = self.node.upgrade() {
                 node.common().peers.meter(leader).record_corruption(leader, &cause);
             }
-            cause
+            anyhow!(cause)
         })?;
         if !continue_a_log(prev_log_id, &entries, vote.leader_id.term) {
-            return Err("the entries are not consecutive".into());
+            bail!("the entries are not consecutive");
         }
         let held_back = self.log().room() == DiskSpaceLevel::Full && hold_back_records(&mut entries);
         let taken = entries.last().map(|entry| entry.log_id).or(prev_log_id);
@@ -90,7 +91,7 @@ impl Group {
     async fn append_in_order(
         self: &Arc<Self>,
         rpc: AppendEntriesRequest<TypeConfig>,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, String> {
+    ) -> anyhow::Result<AppendEntriesResponse<TypeConfig>> {
         // tokio's mutex is fair.
         let in_order = self.appends_in_order.lock().await;
         // A leader's last heartbeat arrives just as its followers quiesce too, and must not wake them again.
@@ -99,7 +100,7 @@ impl Group {
         if let Continuation::Acknowledge(flushed) = next {
             drop((in_order, rpc));
             if let Some(flushed) = flushed {
-                flushed.await.map_err(|_| "the WAL was closed")?.map_err(text)?;
+                flushed.await.map_err(|_| anyhow!("the WAL was closed"))??;
             }
             return Ok(AppendEntriesResponse::Success);
         }
@@ -110,17 +111,16 @@ impl Group {
         let first = futures::poll!(tokio::task::unconstrained(&mut response));
         drop(in_order);
         match first {
-            Poll::Ready(response) => response.map_err(text),
-            Poll::Pending => response.await.map_err(text),
+            Poll::Ready(response) => Ok(response?),
+            Poll::Pending => Ok(response.await?),
         }
     }
 
-    async fn handle_vote(self: &Arc<Self>, vote: wire::Vote) -> Result<Body, String> {
-        let mut rpc = VoteRequest::new(vote_from_wire(vote.vote).map_err(text)?, id_from_wire(vote.last));
+    async fn handle_vote(self: &Arc<Self>, vote: wire::Vote) -> anyhow::Result<Body> {
+        let mut rpc = VoteRequest::new(vote_from_wire(vote.vote)?, id_from_wire(vote.last));
         rpc.leadership_transfer = vote.leadership_transfer;
         let raft = &self.awake().await?.raft;
-        let response = if vote.pre_vote { raft.pre_vote(rpc).await } else { raft.vote(rpc).await };
-        let response = response.map_err(text)?;
+        let response = if vote.pre_vote { raft.pre_vote(rpc).await? } else { raft.vote(rpc).await? };
         Ok(Body::VoteReply(wire::VoteReply {
             vote: Some(vote_to_wire(&response.vote)),
             last: response.last_log_id.as_ref().map(id_to_wire),
@@ -128,43 +128,43 @@ impl Group {
         }))
     }
 
-    async fn handle_transfer(self: &Arc<Self>, transfer: wire::TransferLeader) -> Result<Body, String> {
-        let from = vote_from_wire(transfer.from).map_err(text)?;
+    async fn handle_transfer(self: &Arc<Self>, transfer: wire::TransferLeader) -> anyhow::Result<Body> {
+        let from = vote_from_wire(transfer.from)?;
         // A transfer target waits until the leader's last entry is on its disk. openraft tracks that only for
         // entries received since the group woke, so the WAL is checked instead.
         let has_all = transfer.last.is_some_and(|last| self.has_entry(last));
         if has_all {
-            durable(|done| self.log().settle(done)).await.map_err(text)?;
+            durable(|done| self.log().settle(done)).await?;
         }
         let rpc =
             TransferLeaderRequest::new(from, transfer.to, id_from_wire(transfer.last.filter(|_| !has_all)));
-        let response = self.awake().await?.raft.handle_transfer_leader(rpc).await.map_err(text)?;
+        let response = self.awake().await?.raft.handle_transfer_leader(rpc).await?;
         Ok(Body::TransferLeaderReply(wire::TransferLeaderReply { accepted: response.is_ok() }))
     }
 
-    async fn handle_snapshot(self: &Arc<Self>, mut message: wire::Snapshot) -> Result<Body, String> {
+    async fn handle_snapshot(self: &Arc<Self>, mut message: wire::Snapshot) -> anyhow::Result<Body> {
         let vote = vote_of_leader(message.vote.take())?;
-        let (last_log_id, last_membership, _) = decode_state(message.clone()).map_err(text)?;
+        let (last_log_id, last_membership, _) = decode_state(message.clone())?;
         if last_log_id.is_some_and(|last| term_of(&last) > vote.leader_id.term) {
-            return Err("the snapshot is from a later term than its sender".into());
+            bail!("the snapshot is from a later term than its sender");
         }
         let meta = SnapshotMeta { last_log_id, last_membership };
         let snapshot = Snapshot { meta, snapshot: message.encode_to_vec().into() };
-        let response = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await.map_err(text)?;
+        let response = self.awake().await?.raft.install_full_snapshot(vote, snapshot).await?;
         // openraft responds at once if these entries are committed here, even before their flush. 0.10.2 waits.
         if last_log_id
             .is_some_and(|last| self.has_entry(id_to_wire(&last)) && !self.log().is_durable(last.index))
         {
-            durable(|done| self.log().settle(done)).await.map_err(text)?;
+            durable(|done| self.log().settle(done)).await?;
         }
         Ok(Body::SnapshotReply(wire::SnapshotReply { vote: Some(vote_to_wire(&response.vote)) }))
     }
 }
 
 /// The vote by which a leader leads. openraft relies on it that a majority has given it, and would panic.
-fn vote_of_leader(vote: Option<wire::RaftVote>) -> Result<Vote, String> {
-    let vote = vote_from_wire(vote).map_err(text)?;
-    if vote.committed { Ok(vote) } else { Err("the sender has not been elected".into()) }
+fn vote_of_leader(vote: Option<wire::RaftVote>) -> anyhow::Result<Vote> {
+    let vote = vote_from_wire(vote)?;
+    if vote.committed { Ok(vote) } else { Err(anyhow!("the sender has not been elected")) }
 }
 
 /// Whether a leader of this term can have these entries after `prev`: the indexes have no gap, and terms never go down. openraft
@@ -177,10 +177,6 @@ fn continue_a_log(prev: Option<LogId>, entries: &[Entry], term: u64) -> bool {
         let (index, oldest) = before.map_or((Some(0), 0), |(index, term)| (index.checked_add(1), term));
         index == Some(id.index) && (oldest..=term).contains(&term_of(&id))
     })
-}
-
-fn text(e: impl std::fmt::Display) -> String {
-    e.to_string()
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use bytes::Bytes;
 use chronik_util::retry::Backoff;
 use futures::StreamExt;
@@ -171,7 +172,7 @@ impl Archive {
         &self,
         wanted: Vec<LedPartition>,
         silent: &mut Option<Instant>,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let mut by_cluster: BTreeMap<String, Vec<LedPartition>> = BTreeMap::new();
         for one in wanted {
             by_cluster.entry(one.from.cluster.clone()).or_default().push(one);
@@ -234,7 +235,7 @@ impl Archive {
             let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
             errors.extend(done.filter_map(std::future::ready).collect::<Vec<_>>().await);
         }
-        errors.into_iter().min().map_or(Ok(()), Err)
+        errors.into_iter().min().map_or(Ok(()), |error| Err(anyhow!(error)))
     }
 
     async fn restore_records(

@@ -160,8 +160,8 @@ fn main() -> ExitCode {
         }
         Command::Start(args) => start(args, None),
         Command::Probe(args) => {
-            let ready = args.load(None).map_err(|e| e.to_string()).and_then(|config| probe::check(&config));
-            ready.map_or_else(|reason| fail(1, &reason), |()| ExitCode::SUCCESS)
+            let ready = args.load(None).map_err(Into::into).and_then(|config| probe::check(&config));
+            ready.map_or_else(|reason| fail(1, &reason.to_string()), |()| ExitCode::SUCCESS)
         }
         Command::RecoverMetadata(args) => block_on(None, recover_metadata(args)),
         Command::MarkRestored(args) => {

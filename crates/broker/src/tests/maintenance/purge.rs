@@ -31,8 +31,8 @@ async fn a_purge_that_fails_is_the_error_of_its_pass_and_is_repeated() {
     let unreadable = Ok(Bytes::from_static(b"no state"));
     let failure = Due { group, log_start: None }.purge_up_to(unreadable).await.unwrap_err();
     let (cause, mut tried) = (failure.1.clone(), HashMap::from([(METADATA_GROUP, 4), (7, 4)]));
-    assert!(conclude(&[failure], &mut tried).unwrap_err().ends_with(&cause));
+    assert!(conclude(&[failure], &mut tried).unwrap_err().to_string().ends_with(&cause));
     assert_eq!(tried, [(7, 4)].into());
-    assert_eq!(conclude(&[], &mut tried), Ok(()));
+    conclude(&[], &mut tried).unwrap();
     node.stop().await;
 }

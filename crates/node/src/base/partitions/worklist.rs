@@ -58,9 +58,9 @@ impl Worklist {
 }
 
 /// Does the work for each item, for so many at a time. An error stops no other item; the first one is returned.
-pub async fn for_each<T, F>(items: Vec<T>, at_once: usize, work: impl Fn(T) -> F) -> Result<(), String>
+pub async fn for_each<T, F>(items: Vec<T>, at_once: usize, work: impl Fn(T) -> F) -> anyhow::Result<()>
 where
-    F: Future<Output = Result<(), String>>,
+    F: Future<Output = anyhow::Result<()>>,
 {
     let results = stream::iter(items).map(work).buffer_unordered(at_once);
     results.fold(Ok(()), |first, result| ready(first.and(result))).await

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_config::OAuthBearerConfig;
 use chronik_http::download;
 use chronik_sasl::SaslError;
@@ -148,16 +149,16 @@ impl Tokens {
 
     /// Reads the keys again. `known` is the text that the current keys were parsed from.
     async fn renew(&self, known: &mut Vec<u8>) -> Result<(), String> {
-        let loaded = self.load(known).await;
+        let loaded = self.load(known).await.map_err(|error| error.to_string());
         *self.error.lock() = loaded.clone().err();
         loaded
     }
 
-    async fn load(&self, known: &mut Vec<u8>) -> Result<(), String> {
+    async fn load(&self, known: &mut Vec<u8>) -> anyhow::Result<()> {
         let began = Instant::now();
         let text = read(&self.config.keys).await?;
         if known.is_empty() || text != *known {
-            let keys = KeySet::parse(&text).map_err(|error| error.to_string())?;
+            let keys = KeySet::parse(&text)?;
             *self.keys.lock() = Some(Arc::new(keys));
             info!(url = %self.config.keys, "the keys for tokens have been read");
             *known = text;
@@ -167,16 +168,16 @@ impl Tokens {
     }
 }
 
-async fn read(url: &reqwest::Url) -> Result<Vec<u8>, String> {
+async fn read(url: &reqwest::Url) -> anyhow::Result<Vec<u8>> {
     if url.scheme() != "file" {
-        return download(url, TIMEOUT, LARGEST).await.map_err(|error| error.to_string());
+        return Ok(download(url, TIMEOUT, LARGEST).await?);
     }
-    let path = url.to_file_path().map_err(|()| "the URL is not a local file path".to_owned())?;
-    let file = tokio::fs::File::open(&path).await.map_err(|error| error.to_string())?;
+    let path = url.to_file_path().map_err(|()| anyhow!("the URL is not a local file path"))?;
+    let file = tokio::fs::File::open(&path).await?;
     let mut text = Vec::new();
     let read = file.take(LARGEST as u64 + 1).read_to_end(&mut text).await;
-    match read.map_err(|error| error.to_string())? {
-        size if size > LARGEST => Err(format!("it is larger than {LARGEST} bytes")),
+    match read? {
+        size if size > LARGEST => Err(anyhow!("it is larger than {LARGEST} bytes")),
         _ => Ok(text),
     }
 }

@@ -35,9 +35,8 @@ impl LeaderCall for Undeletion {
 
 impl Records {
     /// Undeletes records at the partition's leader.
-    pub async fn undelete_records(&self, request: Undeletion) -> Result<i64, String> {
-        let reply = self.context.caller.call_leader(request.group, request, TIMEOUTS).await;
-        Ok(reply.map_err(|error| error.to_string())??)
+    pub async fn undelete_records(&self, request: Undeletion) -> anyhow::Result<i64> {
+        Ok(self.context.caller.call_leader(request.group, request, TIMEOUTS).await??)
     }
 
     async fn undelete_as_leader(&self, Undeletion { group, dry_run }: Undeletion) -> Undeleted {
@@ -57,7 +56,7 @@ impl Records {
         }
         let records = partition.bounds().0 - deleted.from;
         if !dry_run {
-            partition.undelete().await.map_err(|e| e.to_string())?;
+            partition.undelete().await.map_err(PeerError::other)?;
         }
         Ok(records)
     }

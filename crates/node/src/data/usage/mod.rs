@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use anyhow::anyhow;
 use chronik_cluster::checksummed;
 use chronik_history::usage::{ClientUse, Inventory, UsageKind, UsageLedger};
 use chronik_kafka::{ClientLogin, LoginSecret, RecentUses, Use};
@@ -82,14 +83,14 @@ impl Usage {
             }
             let pass = task.pass(blocking::compute(move || usage.save(with_lasting, false))).await;
             let (result, cpu_time) =
-                pass.unwrap_or_else(|| (Err("the pass did not finish".into()), Duration::ZERO));
+                pass.unwrap_or_else(|| (Err(anyhow!("the pass did not finish")), Duration::ZERO));
             task.record(result);
             sleep(RECORD_INTERVAL.max(cpu_time * PAUSE_FACTOR)).await;
         }
     }
 
     /// Updates the ledger, and writes it if that is worth it or `is_final`. Blocks.
-    fn save(&self, with_lasting: bool, is_final: bool) -> Result<(), String> {
+    fn save(&self, with_lasting: bool, is_final: bool) -> anyhow::Result<()> {
         let Some(path) = &self.path else { return Ok(()) };
         let mut saved_revision = self.saved_revision.lock();
         let mut ledger = self.updated_ledger(with_lasting);
@@ -98,10 +99,10 @@ impl Usage {
         }
         let revision = ledger.revision();
         if revision != *saved_revision {
-            let json = checksummed::encode(&*ledger).map_err(|error| error.to_string())?;
+            let json = checksummed::encode(&*ledger)?;
             drop(ledger);
             let written = self.context.groups.wal().disk().replace_file(path, &json);
-            written.map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+            written.map_err(|error| anyhow!("cannot write {}: {error}", path.display()))?;
             *saved_revision = revision;
         }
         Ok(())
@@ -153,9 +154,9 @@ fn load(context: &Context, path: Option<&Path>) -> UsageLedger {
     let Some(file) = path.and_then(|path| context.groups.wal().disk().read_file(path).transpose()) else {
         return empty;
     };
-    let stored = file.map_err(|error| error.to_string()).and_then(|json| checksummed::decode(&json));
+    let stored = file.map_err(Into::into).and_then(|json| checksummed::decode(&json));
     let stored = stored.and_then(|ledger: UsageLedger| match directory {
-        Some(own) if !ledger.has_merged(&own) => Err("it is from an earlier incarnation".into()),
+        Some(own) if !ledger.has_merged(&own) => Err(anyhow!("it is from an earlier incarnation")),
         _ => Ok(ledger),
     });
     stored.unwrap_or_else(|reason| {

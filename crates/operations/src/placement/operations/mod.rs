@@ -95,7 +95,7 @@ impl Placement {
         let invited = InvitedNode { id, cluster: image.cluster_id().unwrap_or_default(), endpoints };
         invited.probe(self.context.caller.dialer(), me).await.map_err(|detail| {
             let hint = "check the addresses; a node that moves here from another cluster must start with an empty data directory";
-            conflict(AddressTaken, detail, hint).with_title("Refused")
+            conflict(AddressTaken, detail.to_string(), hint).with_title("Refused")
         })
     }
 

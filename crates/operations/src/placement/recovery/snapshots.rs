@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use chronik_admin_types::v1::LogCondition;
 use chronik_metadata::{BrokerId, GroupId, MetadataImage, Partition, RecoverRequest, Replica, brokers_of};
 use tracing::info;
@@ -47,12 +48,12 @@ impl Placement {
     }
 
     /// Recovers those of the partitions that can continue. The error names one that cannot.
-    async fn recover_from_snapshots(&self, image: &MetadataImage, groups: &[GroupId]) -> Result<(), String> {
+    async fn recover_from_snapshots(&self, image: &MetadataImage, groups: &[GroupId]) -> anyhow::Result<()> {
         // A replica may have moved between the snapshots, so any node may have the newest log.
         let nodes: BTreeSet<BrokerId> = image.brokers().keys().copied().collect();
         let logs = self.logs_on(&nodes, groups).await;
         if let Some(id) = nodes.iter().find(|id| !logs.contains_key(id)) {
-            return Err(format!("node {id} has not reported its restored logs: start it, or remove it"));
+            bail!("node {id} has not reported its restored logs: start it, or remove it");
         }
         let partitions: Vec<_> = groups.iter().filter_map(|group| image.partition(*group)).collect();
         let is_incomplete = |partition: &&Partition| voters(partition).iter().any(|id| !nodes.contains(id));
@@ -66,25 +67,21 @@ impl Placement {
             replicas.retain(|id| nodes.contains(id));
             match choose(partition.group, replicas, &candidates(image, &[], &logs, partition.group)) {
                 Ok(request) => requests.push(request),
-                Err(obstacle) => result = Err(format!("partition {}-{index}: {obstacle}", topic.name)),
+                Err(obstacle) => result = Err(anyhow!("partition {}-{index}: {obstacle}", topic.name)),
             }
         }
         if !requests.is_empty() {
             self.drop_divergent(&mut requests).await?;
             let (partitions, reused_logs) =
                 (requests.len(), requests.iter().map(|it| it.reused.len()).sum::<usize>());
-            self.context
-                .metadata
-                .propose(order(&BTreeSet::new(), requests), TIMEOUT)
-                .await
-                .map_err(|e| e.to_string())?;
+            self.context.metadata.propose(order(&BTreeSet::new(), requests), TIMEOUT).await?;
             info!(partitions, reused_logs, "partitions continue from their snapshots");
         }
         result
     }
 
     /// Leaves in `reused` the logs that [can follow](crate::placement::fingerprints) the chosen log.
-    async fn drop_divergent(&self, requests: &mut [RecoverRequest]) -> Result<(), String> {
+    async fn drop_divergent(&self, requests: &mut [RecoverRequest]) -> anyhow::Result<()> {
         let followers: Vec<_> = requests
             .iter()
             .flat_map(|it| it.reused.iter().map(|log| (it.group, it.copy.broker, log.broker)))

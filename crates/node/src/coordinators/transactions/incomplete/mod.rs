@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{anyhow, bail};
 use chronik_cluster::calls::{LeaderCall, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_coordinator::transactions::Partitions;
@@ -68,11 +69,11 @@ pub(super) async fn run(service: Arc<Transactions>, task: Task) {
 
 impl Transactions {
     /// Checks the recoveries up to `recovered_ms`.
-    async fn check(&self, image: &MetadataImage, recovered_ms: i64) -> Result<(), String> {
+    async fn check(&self, image: &MetadataImage, recovered_ms: i64) -> anyhow::Result<()> {
         let Discrepancies { suspects, mut unverified, .. } = self.discrepancies(image, recovered_ms).await?;
         let mut rewinds = self.rewinds(image, &suspects).await?;
         // The leaders have stored their unknown outcomes before they responded.
-        let image = self.context.current_image().await.map_err(|error| error.message)?;
+        let image = self.context.current_image().await?;
         let mut unknown = unknown_outcomes(&image);
         unknown.retain(|producer, _| !suspects.contains_key(producer));
         unverified.retain(|producer, _| !suspects.contains_key(producer) && !unknown.contains_key(producer));
@@ -111,11 +112,11 @@ impl Transactions {
             },
             unverified,
         };
-        let stored = self.context.metadata.propose(Command::RecordTransactionCheck { check }, TIMEOUT).await;
-        stored.map(drop).map_err(|error| error.to_string())
+        self.context.metadata.propose(Command::RecordTransactionCheck { check }, TIMEOUT).await?;
+        Ok(())
     }
 
-    async fn discrepancies(&self, image: &MetadataImage, until_ms: i64) -> Result<Discrepancies, String> {
+    async fn discrepancies(&self, image: &MetadataImage, until_ms: i64) -> anyhow::Result<Discrepancies> {
         let now_ms = now_ms();
         let recovery = |group: GroupId| image.unchecked_recovery(image.partition(group)?.2, now_ms);
         // Any partition may have markers whose decisions a coordinator has lost.
@@ -128,7 +129,7 @@ impl Transactions {
             }
         }
         if groups.iter().any(|group| self.context.leadership(*group).is_none()) {
-            return Err("a partition has no leader".to_owned());
+            bail!("a partition has no leader");
         }
         let aborted = groups.iter().filter_map(|group| recovery(*group)).flat_map(|it| &it.aborted);
         let aborted_after: Serials = aborted.map(|it| (it.producer_id, it.serial)).collect();
@@ -157,7 +158,7 @@ impl Transactions {
         evidence: &Evidence,
         timeouts: Timeouts,
         result: &mut Discrepancies,
-    ) -> Result<(), String> {
+    ) -> anyhow::Result<()> {
         let coordinators = groups_of(&self.context.metadata.image(), TRANSACTION_STATE);
         let request = |led| ComparisonRequest(led, evidence.clone());
         for one in self.call_all(&coordinators, timeouts, request).await?.into_values() {
@@ -170,7 +171,7 @@ impl Transactions {
         &self,
         image: &MetadataImage,
         suspects: &BTreeMap<i64, Suspect>,
-    ) -> Result<Vec<Rewind>, String> {
+    ) -> anyhow::Result<Vec<Rewind>> {
         if suspects.is_empty() {
             return Ok(Vec::new());
         }
@@ -185,7 +186,7 @@ impl Transactions {
         &self,
         partitions: &Partitions,
         timeouts: Timeouts,
-    ) -> Result<Vec<String>, String> {
+    ) -> anyhow::Result<Vec<String>> {
         let empty =
             |partition| LastMarkers { partition, recovered_ms: Some(i64::MAX), ..LastMarkers::default() };
         let partitions = partitions.iter().cloned().map(empty).collect();
@@ -200,7 +201,7 @@ impl Transactions {
         groups: &[GroupId],
         timeouts: Timeouts,
         request: impl Fn(Vec<GroupId>) -> C,
-    ) -> Result<BTreeMap<GroupId, T>, String> {
+    ) -> anyhow::Result<BTreeMap<GroupId, T>> {
         let groups = groups.iter().map(|group| (*group, *group)).collect();
         let each = |_, _, reply: BTreeMap<GroupId, T>| Vec::from_iter(reply);
         let (replies, silent) =
@@ -208,7 +209,7 @@ impl Transactions {
         if silent.is_empty() {
             Ok(replies)
         } else {
-            Err(format!("{} partitions have not responded", silent.len()))
+            Err(anyhow!("{} partitions have not responded", silent.len()))
         }
     }
 }
