@@ -401,7 +401,7 @@ impl Backend for Node {
             };
             // The settings of brokers are validated against each other.
             let key = |change: &AlterConfig| match &change.resource {
-                ConfigResource::Broker(_) => Some(String::new()),
+                ConfigResource::Broker(_) => Some(Object::AllNodes),
                 resource => Some(configured(resource)),
             };
             concurrently_by(changes, key, alter).await
