@@ -4,18 +4,16 @@ use std::collections::HashMap;
 
 use axum::extract::{MatchedPath, Request};
 use axum::http::Method;
-use chronik_admin_types::v1::Access;
-
-use crate::route::Route;
+use chronik_admin_types::v1::{Access, Declaration};
 
 /// For each path, its methods and their access.
 pub(super) struct DeclaredAccess(HashMap<&'static str, Vec<(&'static str, Access)>>);
 
 impl DeclaredAccess {
-    pub(super) fn new(routes: &[Route]) -> Self {
+    pub(super) fn new(routes: impl IntoIterator<Item = Declaration>) -> Self {
         let mut paths: HashMap<_, Vec<_>> = HashMap::new();
         for route in routes {
-            paths.entry(route.path).or_default().push((route.method, route.access));
+            paths.entry(route.path).or_default().push((route.method.name(), route.access));
         }
         Self(paths)
     }

@@ -5,33 +5,41 @@ use std::sync::{Arc, OnceLock};
 
 use axum::Router;
 use bytes::Bytes;
-use chronik_history::Recorder;
+use chronik_cluster::calls::{Handlers, PeerError};
+use chronik_node::base::readiness::Readiness;
+use chronik_operations::Services;
 use chronik_tls::Tls;
+use futures::TryFutureExt;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::auth::Authenticator;
-use super::forward;
-use super::router::router;
-use super::server::{LIMITS, serve_within};
-use super::{AdminBackend, Readiness, StartingNode, starting};
+use crate::call::Server;
+use crate::forward::{self, AdminRequest};
+use crate::router::router;
+use crate::server::{LIMITS, serve_within};
+use crate::starting::{self, StartingNode};
 
 /// The admin API. Cheap to clone.
 #[derive(Clone)]
 pub struct Api {
-    pub(super) router: Router,
+    router: Router,
 }
 
 impl Api {
-    /// Creates the API of a node. `recorder` is where changes are noted; the node's other ways to make changes use
-    /// the same one.
-    pub fn new(backend: Arc<dyn AdminBackend>, recorder: Arc<Recorder>) -> Self {
-        let authenticator = Authenticator::new(backend.clone(), recorder);
-        Self { router: router(backend, authenticator) }
+    /// Creates the API of a node.
+    pub fn new(services: Services) -> Self {
+        Self { router: router(&Arc::new(Server::new(services))) }
     }
 
-    /// Handles a message that another node sent with [`Neighbours::pass_on`](super::Neighbours::pass_on).
+    /// Serves the requests that other nodes forward.
+    pub fn serve_peers(&self, handlers: &Handlers) {
+        handlers.serve(self, |api, AdminRequest { head, body }| {
+            api.handle_peer(head, body).map_err(PeerError::other)
+        });
+    }
+
+    /// Serves one forwarded request, and returns the encoded response.
     ///
     /// # Errors
     /// The message cannot be read or handled; the text says why.
@@ -50,9 +58,13 @@ pub struct AdminPort {
 }
 
 impl AdminPort {
-    /// Creates the port of a node that is starting.
-    pub fn new(node: Arc<dyn StartingNode>, readiness: Readiness, tls: Option<Arc<Tls>>) -> Self {
-        Self { starting: starting::router(node, readiness), api: Arc::default(), tls }
+    /// Creates the port of a node that is starting. `node` must return at once.
+    pub fn new(
+        node: impl Fn() -> StartingNode + Send + Sync + 'static,
+        readiness: Readiness,
+        tls: Option<Arc<Tls>>,
+    ) -> Self {
+        Self { starting: starting::router(Arc::new(node), readiness), api: Arc::default(), tls }
     }
 
     /// Serves the whole API on all further connections.

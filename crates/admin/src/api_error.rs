@@ -1,6 +1,7 @@
 //! Problems as HTTP responses.
 
 use axum::Json;
+use axum::extract::rejection::QueryRejection;
 use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -9,7 +10,7 @@ use chronik_admin_types::{PROBLEM_JSON, Problem};
 use chronik_node::base::errors::ServiceError;
 
 /// A problem as an HTTP response.
-pub(super) struct ApiError {
+pub(crate) struct ApiError {
     problem: Box<Problem>,
     /// For 405: the methods that the route has.
     allow: Option<String>,
@@ -48,6 +49,31 @@ impl ApiError {
     ) -> Self {
         let title = status.canonical_reason().unwrap_or("Bad Request");
         Problem::new(status.as_u16(), InvalidRequest, title, detail, hint).into()
+    }
+
+    /// The query does not have the parameters of the route.
+    pub(super) fn invalid_query(rejection: &QueryRejection, hint: impl Into<String>) -> Self {
+        Self::invalid_request(rejection.status(), rejection.body_text(), hint)
+    }
+
+    /// The request has no valid key or token.
+    pub(super) fn unauthorized(detail: impl Into<String>, hint: &str) -> Self {
+        Problem::new(401, ErrorCode::Unauthorized, "Unauthorized", detail, hint).into()
+    }
+
+    /// The key or token does not allow the request.
+    pub(super) fn forbidden(detail: String, hint: impl Into<String>) -> Self {
+        Problem::new(403, ErrorCode::Forbidden, "Forbidden", detail, hint).into()
+    }
+
+    /// A bug.
+    pub(super) fn internal(error: impl std::fmt::Display) -> Self {
+        let hint = "report this as a bug in Chronik";
+        Problem::new(500, ErrorCode::Internal, "Internal Server Error", error.to_string(), hint).into()
+    }
+
+    pub(super) fn into_problem(self) -> Problem {
+        *self.problem
     }
 
     /// The caller has sent too many wrong keys, and may try again after `retry_after` seconds.

@@ -10,31 +10,30 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::http::header::AUTHORIZATION;
-use axum::http::{HeaderMap, HeaderValue};
+use axum::http::{Extensions, HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::ErrorCode::{Forbidden, KeyUnknown, Unauthorized};
-use chronik_admin_types::v1::{Access, AclFilter, BOUND_HEADER, Right, Role};
+use chronik_admin_types::ErrorCode::{KeyUnknown, Unauthorized};
+use chronik_admin_types::v1::{Access, BOUND_HEADER, Right, Role};
 use chronik_admin_types::{API_KEY_HEADER, Problem};
-use chronik_history::Recorder;
-use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
+use chronik_config::settings::METRICS_REQUIRE_KEY;
+use chronik_kafka::{ClientLogin, LoginSecret};
+use chronik_metadata::{FIRST_KEY, MetadataImage};
+use chronik_node::data::access::keys::{ENABLE_ACLS, FirstKey, has_expired, id_of, proven_key};
 use chronik_util::unauthenticated::ConnectionHandle;
 use chronik_util::{CommandLine, now_ms};
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 use tokio::time::Instant;
 
-use super::AdminBackend;
-use super::access::{DeclaredAccess, topic_in_path};
-use super::api_error::ApiError;
-use super::binding;
-use super::caller::{BOOTSTRAP, Caller, Principal, on_behalf};
-use super::forward::{Forwarded, SERVED_BY};
-use super::keys::{FirstKey, StoredKey, by_secret, id_of};
-use super::limiter::FailureLimiter;
-use super::records::AccessLog;
-use super::rejected_requests::RejectedRequests;
-use super::tokens::{identify_holder, offered_token};
+use crate::access::{DeclaredAccess, topic_in_path};
+use crate::api_error::ApiError;
+use crate::call::{Call, Server};
+use crate::forward::{Forwarded, SERVED_BY};
+use crate::limiter::FailureLimiter;
+use crate::principal::Principal;
+use crate::records::action_of;
+use crate::tokens::identify_holder;
 
 /// The address that a request comes from. It is one of the request's extensions.
 #[derive(Debug, Clone, Copy)]
@@ -43,41 +42,21 @@ pub(super) struct PeerAddress(pub IpAddr);
 /// The state that authentication needs. Cheap to clone.
 #[derive(Clone)]
 pub(super) struct Authenticator {
-    backend: Arc<dyn AdminBackend>,
-    recorder: Arc<Recorder>,
+    server: Arc<Server>,
     failures: Arc<Mutex<FailureLimiter>>,
-    refused: Arc<RejectedRequests>,
-    access_log: AccessLog,
 }
 
 impl Authenticator {
-    pub(super) fn new(backend: Arc<dyn AdminBackend>, recorder: Arc<Recorder>) -> Self {
-        let failures = FailureLimiter::new(Instant::now());
-        let access_log = AccessLog::new(recorder.clone());
-        Self {
-            backend,
-            recorder,
-            failures: Arc::new(Mutex::new(failures)),
-            refused: Arc::default(),
-            access_log,
-        }
-    }
-
-    /// The audit of accesses to records, which includes those that are denied here.
-    pub(super) fn access_log(&self) -> AccessLog {
-        self.access_log.clone()
-    }
-
-    /// The counts of rejected requests.
-    pub(super) fn refused(&self) -> Arc<RejectedRequests> {
-        self.refused.clone()
+    pub(super) fn new(server: Arc<Server>) -> Self {
+        Self { server, failures: Arc::new(Mutex::new(FailureLimiter::new(Instant::now()))) }
     }
 
     /// Returns the principal of a request's key or token. A configured key can look like a token, so keys go first.
     async fn authenticate(&self, headers: &HeaderMap) -> Result<Principal, ApiError> {
-        let by_key = identify(|id| self.backend.key(id), &self.backend.first_key(), headers);
+        let by_key =
+            identify(Some(&self.server.context.metadata.image()), &self.server.access.first_key(), headers);
         match offered_token(headers) {
-            Some(token) if by_key.is_err() => Ok(identify_holder(&*self.backend, token).await?),
+            Some(token) if by_key.is_err() => identify_holder(&self.server.access, token).await,
             _ => by_key,
         }
     }
@@ -87,12 +66,13 @@ impl Authenticator {
         request: &Request,
         authenticated: Result<Principal, ApiError>,
         access: Access,
-    ) -> Result<Caller, ApiError> {
+    ) -> Result<Principal, ApiError> {
         let extensions = request.extensions();
         let forwarded = extensions.get::<Forwarded>();
         let peer = extensions.get::<PeerAddress>().map(|peer| peer.0);
-        let note =
-            |refusal: &ApiError, key: Option<&str>| self.refused.note(refusal.status(), peer, request, key);
+        let note = |refusal: &ApiError, key: Option<&str>| {
+            self.server.rejected.note(refusal.status(), peer, request.method(), request.uri(), key);
+        };
         let principal = authenticated
             .map_err(|refusal| {
                 let peer = peer.filter(|_| *refusal.code() == Unauthorized);
@@ -100,27 +80,28 @@ impl Authenticator {
                 wait.map_or(refusal, ApiError::too_many_failures)
             })
             .inspect_err(|refusal| note(refusal, offered(request.headers()).and_then(id_of)))?;
-        let host = peer.map(|peer| peer.to_canonical().to_string()).unwrap_or_default();
+        let host = host_of(extensions);
         if forwarded.is_none() && !principal.has_token() {
-            self.backend.note_key_use(&principal.key_id, &host);
+            record_key_use(&self.server, &principal.key_id, &host);
         }
         let is_self_service = access == Access::AdminOrBound && principal.kafka_principal.is_some();
         let role = if is_self_service { Role::Read } else { access.admitted_role() };
-        binding::allow_use(&*self.backend, principal.kafka_principal.as_deref())
+        allow_binding(&self.server, &principal)
             .and_then(|()| allow(&principal, role))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
         if let Some(right) = access.right()
             && let Err(refusal) = allow_right(&principal, right)
         {
             note(&refusal, Some(&principal.key_id));
-            let action = if right == Right::ReadRecords { READ_RECORDS } else { WRITE_RECORDS };
             let topic = topic_in_path(request).unwrap_or_default();
-            self.access_log
-                .begin_for(Some(&principal), host, action, topic, None)
+            self.server
+                .record_requests
+                .log
+                .begin(&principal, host, action_of(right), topic, None)
                 .fail(refusal.code().as_str());
             return Err(refusal);
         }
-        Ok(Caller { principal, host, forwarded: forwarded.is_some(), recorder: self.recorder.clone() })
+        Ok(principal)
     }
 }
 
@@ -137,18 +118,18 @@ pub(super) async fn require_key(
         None => authenticator.authenticate(request.headers()).await,
     };
     match authenticator.admit(&request, authenticated, access) {
-        Ok(caller) => {
+        Ok(principal) => {
             if let Some(handle) = request.extensions().get::<Arc<ConnectionHandle>>() {
                 handle.mark_authenticated();
             }
-            request.extensions_mut().insert(caller.principal.clone());
+            let is_bound = principal.kafka_principal.is_some();
+            request.extensions_mut().insert(principal);
             request.extensions_mut().insert(access);
-            let is_bound = caller.principal.kafka_principal.is_some();
-            let mut response = on_behalf(caller, next.run(request)).await;
+            let mut response = next.run(request).await;
             if is_bound {
                 response.headers_mut().insert(BOUND_HEADER, HeaderValue::from_static("true"));
             }
-            let served_by = HeaderValue::from(authenticator.backend.node_id());
+            let served_by = HeaderValue::from(authenticator.server.context.id());
             response.headers_mut().entry(SERVED_BY).or_insert(served_by);
             response
         }
@@ -163,9 +144,9 @@ pub(super) async fn accept_key(
     request: Request,
     next: Next,
 ) -> Response {
-    let backend = &state.0.backend;
-    let is_key_used = offered(request.headers()).is_some() && backend.acl_authorizer().is_some();
-    if is_key_used || backend.metrics_require_key() {
+    let server = &state.0.server;
+    let is_key_used = offered(request.headers()).is_some() && server.access.acl_authorizer().is_some();
+    if is_key_used || server.context.config.get(&METRICS_REQUIRE_KEY) {
         require_key(State(state), request, next).await
     } else {
         next.run(request).await
@@ -189,25 +170,51 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
     } else {
         format!("use a key with the role {needed}; an admin can create one: chronikctl key create")
     };
-    Err(Problem::new(403, Forbidden, "Forbidden", detail, hint).into())
+    Err(ApiError::forbidden(detail, hint))
 }
 
 /// Whether the key or token of an open stream is still valid. If so, the stream counts as a use of the key.
-pub(super) fn renew(backend: &dyn AdminBackend, principal: &Principal, host: &str) -> bool {
-    if binding::allow_use(backend, principal.kafka_principal.as_deref()).is_err() {
+pub(super) fn renew(server: &Server, principal: &Principal, host: &str) -> bool {
+    if allow_binding(server, principal).is_err() {
         return false;
     }
     if let Some(at_ms) = principal.token_expires_at_ms {
         return now_ms() < at_ms;
     }
     let is_valid = match principal.key_id.as_str() {
-        BOOTSTRAP => !matches!(backend.first_key(), FirstKey::Revoked),
-        id => backend.key(id).is_some_and(|key| !key.has_expired()),
+        FIRST_KEY => !matches!(server.access.first_key(), FirstKey::Revoked),
+        id => server.access.is_key_valid(id),
     };
     if is_valid {
-        backend.note_key_use(&principal.key_id, host);
+        record_key_use(server, &principal.key_id, host);
     }
     is_valid
+}
+
+fn record_key_use(server: &Server, id: &str, host: &str) {
+    let login = ClientLogin {
+        secret: LoginSecret::Key(id.to_owned()),
+        client_id: "admin API".into(),
+        host: host.into(),
+    };
+    drop(server.clients.uses().open(login));
+}
+
+/// The address that a request comes from; empty if another node forwarded it.
+pub(super) fn host_of(request: &Extensions) -> String {
+    request.get::<PeerAddress>().map(|peer| peer.0.to_canonical().to_string()).unwrap_or_default()
+}
+
+/// Rejects a caller that is bound to a Kafka principal whose ACLs would not limit it.
+fn allow_binding(server: &Server, principal: &Principal) -> Result<(), ApiError> {
+    match &principal.kafka_principal {
+        Some(bound) if server.access.acl_settings().is_none() => {
+            let detail =
+                format!("the caller is limited to the ACLs of {bound:?}, but this node does not apply ACLs");
+            Err(ApiError::forbidden(detail, ENABLE_ACLS))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Rejects a key that lacks a right.
@@ -225,41 +232,41 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
         let create = principal.kafka_principal.iter().fold(create, |line, it| line.option("--principal", it));
         format!("an admin can create a key with it: {create}")
     };
-    Err(Problem::new(403, Forbidden, "Forbidden", detail, hint).into())
+    Err(ApiError::forbidden(detail, hint))
 }
 
 /// Rejects a key that may not read a topic's records but gives them another name, to which other ACLs apply.
 pub(super) fn allow_new_name(
-    backend: &dyn AdminBackend,
-    principal: &Principal,
+    call: &Call,
     name: Option<&String>,
     new_name: Option<&String>,
 ) -> Result<(), ApiError> {
-    if new_name.is_none() || new_name == name || !backend.known_acls(AclFilter::default()).applied {
+    if new_name.is_none() || new_name == name || call.access.acl_settings().is_none() {
         return Ok(());
     }
-    allow_right(principal, Right::ReadRecords)
+    allow_right(&call.principal, Right::ReadRecords)
 }
 
-/// Returns the principal of the request's key. `lookup` finds a key by its id.
+/// Returns the principal of the request's key. `image` has the keys besides the first one.
 pub(super) fn identify(
-    lookup: impl FnOnce(&str) -> Option<StoredKey>,
+    image: Option<&MetadataImage>,
     first: &FirstKey,
     headers: &HeaderMap,
 ) -> Result<Principal, ApiError> {
     let offered = offered(headers);
-    if let Some(key) = offered.and_then(|key| by_secret(lookup, key)) {
-        if key.has_expired() {
-            let detail = format!("the key {} has expired", key.view.id);
+    let parts = offered.and_then(|key| std::str::from_utf8(key).ok()?.split_once('.'));
+    if let Some(key) = parts.and_then(|(id, secret)| proven_key(image?, id, secret)) {
+        if has_expired(key) {
+            let detail = format!("the key {} has expired", key.id);
             let hint = "an admin can create another: chronikctl key create";
-            return Err(Problem::new(401, Unauthorized, "Unauthorized", detail, hint).into());
+            return Err(ApiError::unauthorized(detail, hint));
         }
         return Ok(Principal {
-            key_id: key.view.id,
-            key_name: key.view.name,
-            role: key.view.role,
-            allow: key.allow,
-            kafka_principal: key.principal,
+            key_id: key.id.clone(),
+            key_name: key.name.clone(),
+            role: key.role,
+            allow: key.allow.clone(),
+            kafka_principal: key.principal.clone(),
             token_expires_at_ms: None,
         });
     }
@@ -274,16 +281,16 @@ pub(super) fn identify(
         .into());
     }
     let Some(offered) = offered else {
-        return Err(unauthorized("no key was sent", first));
+        return Err(ApiError::unauthorized("no key was sent", key_hint(first)));
     };
     // Compares in constant time, so that the duration does not reveal how much of the key is right.
     if first.valid().is_some_and(|first| bool::from(offered.ct_eq(first.reveal().as_bytes()))) {
         Ok(Principal::bootstrap())
     } else if id_of(offered).is_some() {
         let hint = "check the key, or ask an administrator for a new one";
-        Err(Problem::new(401, Unauthorized, "Unauthorized", WRONG_KEY, hint).into())
+        Err(ApiError::unauthorized(WRONG_KEY, hint))
     } else {
-        Err(unauthorized(WRONG_KEY, first))
+        Err(ApiError::unauthorized(WRONG_KEY, key_hint(first)))
     }
 }
 
@@ -297,11 +304,13 @@ pub(super) fn offered(headers: &HeaderMap) -> Option<&[u8]> {
     scheme.eq_ignore_ascii_case(b"bearer ").then_some(key)
 }
 
-const WRONG_KEY: &str = "the key is wrong, or it has been revoked";
-
-fn unauthorized(detail: &str, first: &FirstKey) -> ApiError {
-    Problem::new(401, Unauthorized, "Unauthorized", detail, key_hint(first)).into()
+/// Returns the bearer credential of a request if it has the three parts of a JWT.
+pub(super) fn offered_token(headers: &HeaderMap) -> Option<&str> {
+    let bearer = offered(headers).filter(|_| !headers.contains_key(API_KEY_HEADER))?;
+    std::str::from_utf8(bearer).ok().filter(|token| token.split('.').count() == 3)
 }
+
+const WRONG_KEY: &str = "the key is wrong, or it has been revoked";
 
 /// Says where to get a valid key.
 fn key_hint(first: &FirstKey) -> &'static str {
@@ -336,7 +345,7 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers
                 .extend(key.map(|key| (API_KEY_HEADER.parse::<HeaderName>().unwrap(), key.parse().unwrap())));
-            let refusal = identify(|_| None, &FirstKey::Unknown, &headers).unwrap_err();
+            let refusal = identify(None, &FirstKey::Unknown, &headers).unwrap_err();
             assert_eq!(
                 (refusal.status(), refusal.code().to_string().as_str()),
                 (503, "key_unknown"),

@@ -2,99 +2,29 @@
 
 use axum::body::{Body, Bytes, to_bytes};
 use axum::http::StatusCode;
-use chronik_admin_types::v1::{
-    AlterQuotaRequest, CreateAclsRequest, CreateUserRequest, DeleteAclsRequest, DeleteQuotaRequest,
-    DeleteUserRequest, NewKeyRequest, RevokeKeyRequest, SetPasswordRequest,
-};
-use chronik_admin_types::{AddNodeRequest, CancelRequest, RebalanceRequest, RemoveNodeRequest};
+use chronik_admin_types::v1::Declaration;
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
 
 use super::api_error::ApiError;
 
-/// Largest request body, in bytes.
-pub(super) const MAX_BODY: usize = 64 * 1024;
-
-/// What a route expects in the body.
-pub(super) trait RequestBody: DeserializeOwned {
-    /// A valid body, for the error message about an invalid one.
-    const EXAMPLE: &str;
+/// Reads the body of an operation. An empty body counts as `{}`.
+pub(super) async fn read<T: DeserializeOwned>(declaration: &Declaration, body: Body) -> Result<T, ApiError> {
+    parse(declaration, &receive(declaration, body).await?)
 }
 
-impl RequestBody for AddNodeRequest {
-    const EXAMPLE: &str =
-        r#"{"node_id": 4, "kafka_addr": "host4:9092", "wal_addr": "host4:9291", "raft_addr": "host4:5001"}"#;
+async fn receive(declaration: &Declaration, body: Body) -> Result<Bytes, ApiError> {
+    to_bytes(body, declaration.max_body).await.map_err(|_| too_large(declaration.max_body, hint(declaration)))
 }
 
-impl RequestBody for RemoveNodeRequest {
-    const EXAMPLE: &str = r#"{"node_id": 4, "force": false, "dry_run": true}"#;
-}
-
-impl RequestBody for RebalanceRequest {
-    const EXAMPLE: &str = r#"{"topics": ["orders"], "replication_factor": 3, "dry_run": true}"#;
-}
-
-impl RequestBody for CancelRequest {
-    const EXAMPLE: &str = r#"{"reason": "too slow"}"#;
-}
-
-impl RequestBody for NewKeyRequest {
-    const EXAMPLE: &str = r#"{"name": "the dashboard", "role": "read"}"#;
-}
-
-impl RequestBody for RevokeKeyRequest {
-    const EXAMPLE: &str = r#"{"reason": "its owner left"}"#;
-}
-
-impl RequestBody for CreateUserRequest {
-    const EXAMPLE: &str = r#"{"name": "orders-service"}"#;
-}
-
-impl RequestBody for SetPasswordRequest {
-    const EXAMPLE: &str = r#"{"reason": "its laptop was lost"}"#;
-}
-
-impl RequestBody for DeleteUserRequest {
-    const EXAMPLE: &str = r#"{"reason": "the service is gone"}"#;
-}
-
-impl RequestBody for AlterQuotaRequest {
-    const EXAMPLE: &str =
-        r#"{"entity": {"user": "orders-service"}, "limits": {"producer_byte_rate": 10485760}}"#;
-}
-
-impl RequestBody for DeleteQuotaRequest {
-    const EXAMPLE: &str = r#"{"entity": {"user": "orders-service"}}"#;
-}
-
-impl RequestBody for CreateAclsRequest {
-    const EXAMPLE: &str = r#"{"acls": [{"principal": "User:alice", "host": "*", "permission": "allow", "operation": "read", "resource_type": "topic", "name": "orders", "pattern_type": "literal"}]}"#;
-}
-
-impl RequestBody for DeleteAclsRequest {
-    const EXAMPLE: &str = r#"{"filters": [{"principal": "User:alice"}], "reason": "she has left"}"#;
-}
-
-/// Reads a body. An empty body counts as `{}`.
-pub(super) async fn read<T: RequestBody>(body: Body) -> Result<T, ApiError> {
-    parse(&receive::<T>(body).await?)
-}
-
-/// Receives a body without parsing it.
-pub(super) async fn receive<T: RequestBody>(body: Body) -> Result<Bytes, ApiError> {
-    receive_at_most::<T>(body, MAX_BODY).await
-}
-
-/// Like [`receive`], for a route with its own limit in bytes.
-pub(super) async fn receive_at_most<T: RequestBody>(body: Body, limit: usize) -> Result<Bytes, ApiError> {
-    to_bytes(body, limit).await.map_err(|_| {
-        let detail = format!("the body was not received or is larger than {limit} bytes");
-        ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint::<T>())
-    })
+/// The error about a body that exceeds its limit in bytes.
+pub(super) fn too_large(limit: usize, hint: impl Into<String>) -> ApiError {
+    let detail = format!("the body was not received or is larger than {limit} bytes");
+    ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint)
 }
 
 /// Parses a body that has been received.
-pub(super) fn parse<T: RequestBody>(bytes: &[u8]) -> Result<T, ApiError> {
+pub(super) fn parse<T: DeserializeOwned>(declaration: &Declaration, bytes: &[u8]) -> Result<T, ApiError> {
     let json: &[u8] = if bytes.is_empty() { b"{}" } else { bytes };
     let mut json = serde_json::Deserializer::from_slice(json);
     let (field, error) = match serde_path_to_error::deserialize(&mut json) {
@@ -104,7 +34,7 @@ pub(super) fn parse<T: RequestBody>(bytes: &[u8]) -> Result<T, ApiError> {
         },
         Err(error) => (error.path().to_string(), error.into_inner()),
     };
-    Err(invalid(&field, &error, hint::<T>()))
+    Err(invalid(&field, &error, hint(declaration)))
 }
 
 fn invalid(field: &str, error: &serde_json::Error, hint: String) -> ApiError {
@@ -143,6 +73,6 @@ fn kind(name: &str) -> &str {
     }
 }
 
-fn hint<T: RequestBody>() -> String {
-    format!("send JSON such as {}", T::EXAMPLE)
+fn hint(declaration: &Declaration) -> String {
+    format!("send JSON such as {}", declaration.example.unwrap_or("{}"))
 }

@@ -4,37 +4,19 @@
 use std::cmp::Ordering;
 use std::net::IpAddr;
 
-use axum::Json;
-use axum::extract::rejection::QueryRejection;
-use axum::extract::{Query, State};
-use axum::http::{Method, Uri};
-use chronik_admin_types::ErrorCode::UnknownNode;
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ClientMetrics, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
 use chronik_kafka::ConnectionStats;
 use chronik_kafka::telemetry::Figure;
+use chronik_node::base::caller::Caller;
 use serde::Deserialize;
 
-use super::api_error::ApiError;
-use super::forward::{Call, gather};
-use super::route::{Backend, LIMIT, Route};
-use super::{bound, filter};
+use crate::api_error::ApiError;
+use crate::call::Call;
+use crate::filter;
+use crate::forward::{Outgoing, gather, require_member};
+use crate::route::Route;
 
 const DEFAULT_LIMIT: usize = 1000;
-const PARAMETERS: &[(&str, &str)] = &[
-    ("node", "only connections to this node"),
-    ("listener", "only connections to the listener of this name"),
-    ("host", "only connections from this IP address"),
-    ("principal", "a substring of the principal"),
-    ("client_id", "a substring of the client id"),
-    ("software", "a substring of the software's name and version, separated by a blank"),
-    ("group", "only connections over which a consumer of this group pushes its metrics"),
-    (
-        "sort",
-        "traffic (default), in, out, requests, age, idle, latency or busy, descending; client or node, ascending",
-    ),
-    LIMIT,
-];
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -99,12 +81,12 @@ impl Filter {
     }
 
     /// Returns the description of a connection, if it matches.
-    fn select(&self, node_id: i32, stats: &ConnectionStats) -> Option<ConnectionInfo> {
+    fn select(&self, node_id: i32, stats: &ConnectionStats, caller: &Caller) -> Option<ConnectionInfo> {
         let contains = |text: Option<&str>, part: Option<&str>| {
             part.is_none_or(|part| text.is_some_and(|text| text.contains(part)))
         };
         let is_match = self.includes(node_id)
-            && bound::is_allowed(|view| view.is_own_client(stats.principal()))
+            && caller.is_allowed(|view| view.is_own_client(stats.principal()))
             && self.listener.as_ref().is_none_or(|name| name.eq_ignore_ascii_case(stats.listener()))
             && self.host.is_none_or(|host| host.to_canonical() == stats.peer().ip())
             && contains(stats.principal(), self.principal.as_deref())
@@ -145,30 +127,22 @@ fn describe(node_id: i32, stats: &ConnectionStats) -> ConnectionInfo {
 }
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![
-        Route::read("nodes", &LIST_CONNECTIONS)
-            .summary("List the open connections of Kafka clients on all nodes.")
-            .query(PARAMETERS)
-            .handler(list_connections),
-    ]
+    vec![Route::read(&LIST_CONNECTIONS, list_connections)]
 }
 
-async fn list_connections(
-    State(backend): Backend,
-    filter: Result<Query<Filter>, QueryRejection>,
-    method: Method,
-    uri: Uri,
-) -> Result<Json<ConnectionList>, ApiError> {
-    let filter = filter::read(filter, PARAMETERS, |filter| filter.limit)?;
-    if let Some(id) = filter.node.filter(|id| backend.members_alive().iter().all(|(member, _)| member != id))
-    {
-        let detail = format!("no member of the cluster has the id {id}");
-        return Err(Problem::new(404, UnknownNode, "Not Found", detail, "see chronikctl node list").into());
-    }
-    let mut gathered = gather::<ConnectionList>(&*backend, Call::new(&method, &uri)).await;
-    let me = backend.node_id();
-    let mut connections: Vec<_> =
-        backend.connections().iter().filter_map(|stats| filter.select(me, stats)).collect();
+async fn list_connections(call: Call, (): ()) -> Result<ConnectionList, ApiError> {
+    let filter: Filter = filter::read(&call)?;
+    filter::check_limit(filter.limit)?;
+    filter.node.map_or(Ok(()), |id| require_member(&call, id))?;
+    let mut gathered = gather::<ConnectionList>(&call, Outgoing::of(&call)).await;
+    let me = call.context.id();
+    let mut connections: Vec<_> = call
+        .ports
+        .traffic
+        .connections()
+        .iter()
+        .filter_map(|stats| filter.select(me, stats, &call.caller))
+        .collect();
     let mut total = connections.len() as u64;
     for (_, of_node) in gathered.responses {
         total = total.saturating_add(of_node.total);
@@ -177,5 +151,5 @@ async fn list_connections(
     connections.sort_by(|a, b| filter.sort.compare(a, b));
     connections.truncate(filter.limit.unwrap_or(DEFAULT_LIMIT));
     gathered.missing.retain(|node| filter.includes(*node));
-    Ok(Json(ConnectionList { connections, total, missing_nodes: gathered.missing }))
+    Ok(ConnectionList { connections, total, missing_nodes: gathered.missing })
 }

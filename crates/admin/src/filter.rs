@@ -1,27 +1,27 @@
-//! Reads the query of a list that the nodes filter.
+//! Reads the query of a request into a struct.
 
 use axum::extract::Query;
-use axum::extract::rejection::QueryRejection;
 use axum::http::StatusCode;
+use chronik_status::select::MAX_LIMIT;
+use serde::de::DeserializeOwned;
 
-use super::api_error::ApiError;
+use crate::api_error::ApiError;
+use crate::call::Call;
 
-const MAX_LIMIT: usize = 10_000;
-
-/// Returns the filter, or an error that names the parameters or the range of the limit.
-pub(super) fn read<F>(
-    query: Result<Query<F>, QueryRejection>,
-    parameters: &[(&str, &str)],
-    limit: fn(&F) -> Option<usize>,
-) -> Result<F, ApiError> {
-    let Query(filter) = query.map_err(|rejection| {
-        let names: Vec<_> = parameters.iter().map(|(name, _)| *name).collect();
-        let hint = format!("the parameters are {}", names.join(", "));
-        ApiError::invalid_request(rejection.status(), rejection.body_text(), hint)
+/// Returns the filter, or an error that names the declared parameters.
+pub(super) fn read<F: DeserializeOwned>(call: &Call) -> Result<F, ApiError> {
+    let Query(filter) = Query::try_from_uri(&call.head.uri).map_err(|rejection| {
+        let names: Vec<_> = call.declaration.query.iter().map(|(name, _)| *name).collect();
+        ApiError::invalid_query(&rejection, format!("the parameters are {}", names.join(", ")))
     })?;
-    if limit(&filter).is_some_and(|limit| !(1..=MAX_LIMIT).contains(&limit)) {
+    Ok(filter)
+}
+
+/// Rejects a limit that is out of range.
+pub(super) fn check_limit(limit: Option<usize>) -> Result<(), ApiError> {
+    if limit.is_some_and(|limit| !(1..=MAX_LIMIT).contains(&limit)) {
         let hint = format!("use a limit from 1 to {MAX_LIMIT}");
         return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "the limit is out of range", hint));
     }
-    Ok(filter)
+    Ok(())
 }

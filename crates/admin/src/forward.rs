@@ -1,21 +1,14 @@
 //! Requests that another node must answer: the leader of a partition, the coordinator of a group, or the node in
 //! question.
 //!
-//! A handler that finds that another node must act forwards its request, body included, before it does anything else
-//! (the acting node writes the audit log):
-//!
-//! ```ignore
-//! if leader != backend.node_id() {
-//!     return forward::to(&*backend, leader, Call::new(&method, &uri).json(&request)).await;
-//! }
-//! ```
+//! A handler that finds that another node must act forwards its request with [`to`], body included, before it does
+//! anything else: the acting node writes the audit log.
 //!
 //! The peer runs its own handlers with the caller's key and role, which this node has checked: nodes trust each other
 //! here as in every other call between them. Status, body and the headers in [`CARRIED`] come back;
 //! `X-Chronik-Served-By` names the node that acted. [`gather`] sends one request to all other nodes.
 //!
-//! The peer applies the ACLs of a bound caller again, with the client's address. Authentication admits such a caller
-//! only at a feature level at which every node does so.
+//! The peer applies the ACLs of a bound caller again, with the client's address.
 //!
 //! Must never: forward a request that another node has forwarded.
 
@@ -25,60 +18,83 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::header::{CONTENT_TYPE, ETAG, RETRY_AFTER};
-use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode, Uri};
+use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use chronik_admin_types::ErrorCode::{self, NodeUnreachable, UnknownNode, WrongNode};
 use chronik_admin_types::Problem;
-use futures::future::{BoxFuture, join_all};
+use chronik_admin_types::v1::MAX_BODY;
+use chronik_cluster::calls::{self, CodecError, Message, Raw};
+use chronik_node::base::acl_view::AclView;
+use futures::future::join_all;
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::AdminBackend;
-use super::api_error::ApiError;
-use super::body::MAX_BODY;
-use super::bound::ClientAddress;
-use super::caller::{self, Principal};
+use crate::api_error::ApiError;
+use crate::audit::{DESTRUCTIVE, UNDO};
+use crate::bound::ClientAddress;
+use crate::call::Call;
+use crate::principal::Principal;
 
 /// The header that names the node whose handler made the response.
 pub(super) const SERVED_BY: HeaderName = HeaderName::from_static("x-chronik-served-by");
 /// Headers that are copied from the other node's answer.
-const CARRIED: [HeaderName; 5] =
-    [CONTENT_TYPE, ETAG, RETRY_AFTER, super::change_headers::UNDO, super::change_headers::DESTRUCTIVE];
+const CARRIED: [HeaderName; 5] = [CONTENT_TYPE, ETAG, RETRY_AFTER, UNDO, DESTRUCTIVE];
 /// Longest wait for another node. It is shorter than the lifetime of the caller's connection.
 const PATIENCE: Duration = Duration::from_secs(10);
 /// Longest wait for each node when all are asked, because one slow node delays the responses of all others.
 const GATHERING: Duration = Duration::from_secs(2);
+const SEE_NODES: &str = "see chronikctl node list";
 /// Largest response of another node, in bytes.
 const MAX_RESPONSE_BYTES: usize = 16 * 1024 * 1024;
 
-/// What the admin API needs to reach the other nodes.
-pub trait Neighbours: Send + Sync + 'static {
-    /// This node's id.
-    fn node_id(&self) -> i32;
-    /// The members of the cluster by id, this node among them, and whether each is alive.
-    fn members_alive(&self) -> Vec<(i32, bool)>;
-    /// Sends a message to another node's [`Api::handle_peer`](super::Api::handle_peer) and gives its
-    /// response, or why there is none.
-    fn pass_on(&self, node: i32, head: Bytes, body: Bytes) -> BoxFuture<'static, Result<Bytes, String>>;
+/// The call between nodes that carries a request, after the sender has authenticated it.
+pub struct AdminRequest {
+    /// The method, the path and the caller, as JSON.
+    pub head: Bytes,
+    /// The body of the request.
+    pub body: Bytes,
+}
+
+impl calls::Call for AdminRequest {
+    const METHOD: calls::Method = calls::Method::Admin;
+    type Reply = Bytes;
+    type ReplyCodec = Raw;
+
+    fn encode(self) -> Result<Message, CodecError> {
+        Ok(Message { header: self.head, body: vec![self.body] })
+    }
+
+    fn decode(message: Message) -> Result<Self, CodecError> {
+        Ok(Self { head: message.header, body: message.body.into_iter().next().unwrap_or_default() })
+    }
 }
 
 /// A request of the admin API that can be forwarded.
 #[derive(Debug, Clone)]
-pub(super) struct Call {
+pub(super) struct Outgoing {
     method: String,
     path_and_query: String,
     body: Bytes,
 }
 
-impl Call {
-    /// Creates a request without a body.
-    pub(super) fn new(method: &Method, uri: &Uri) -> Self {
-        let path = uri.path_and_query().map_or("/", |path| path.as_str());
-        Self { method: method.to_string(), path_and_query: path.to_owned(), body: Bytes::new() }
+impl Outgoing {
+    /// The request that is being handled, without its body.
+    pub(super) fn of(call: &Call) -> Self {
+        let path = call.head.uri.path_and_query().map_or("/", |path| path.as_str());
+        Self { method: call.head.method.to_string(), ..Self::get(path) }
+    }
+
+    /// A read of another path.
+    pub(super) fn get(path_and_query: &str) -> Self {
+        Self {
+            method: Method::GET.to_string(),
+            path_and_query: path_and_query.to_owned(),
+            body: Bytes::new(),
+        }
     }
 
     /// Adds a body. Types of the admin API can always be written as JSON; if one cannot, the body stays empty.
@@ -113,8 +129,8 @@ pub(super) struct Forwarded(pub Principal);
 
 /// Forwards a request to another node, on behalf of the same caller. Problems: `wrong_node` (503) if the
 /// request has already been forwarded once, `node_unreachable` (503) if the node does not respond.
-pub(super) async fn to(backend: &dyn AdminBackend, node: i32, call: Call) -> Result<Response, ApiError> {
-    let reply = call_node(backend, node, call, PATIENCE).await?;
+pub(super) async fn to(call: &Call, node: i32, request: Outgoing) -> Result<Response, ApiError> {
+    let reply = call_node(call, node, request, PATIENCE).await?;
     let status = StatusCode::from_u16(reply.status).unwrap_or(StatusCode::BAD_GATEWAY);
     let mut response = (status, reply.body).into_response();
     for (name, value) in reply.headers {
@@ -128,24 +144,25 @@ pub(super) async fn to(backend: &dyn AdminBackend, node: i32, call: Call) -> Res
 
 /// Forwards a request that only the node of this id can answer; `None` if it is this node. Problems: `unknown_node`
 /// (404), and those of [`to`].
-pub(super) async fn to_node(
-    backend: &dyn AdminBackend,
-    id: &str,
-    call: Call,
-) -> Result<Option<Response>, ApiError> {
-    let hint = "see chronikctl node list";
+pub(super) async fn to_node(call: &Call, id: &str, request: Outgoing) -> Result<Option<Response>, ApiError> {
     let Ok(id) = id.parse::<i32>() else {
         let detail = "a node id must be an integer";
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint));
+        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, SEE_NODES));
     };
-    if id == backend.node_id() {
+    if id == call.context.id() {
         return Ok(None);
     }
-    if !backend.members_alive().iter().any(|(member, _)| *member == id) {
-        let detail = format!("no member of the cluster has the id {id}");
-        return Err(Problem::new(404, UnknownNode, "Not Found", detail, hint).into());
+    require_member(call, id)?;
+    to(call, id, request).await.map(Some)
+}
+
+/// Rejects the id of a node that is not a member of the cluster.
+pub(super) fn require_member(call: &Call, id: i32) -> Result<(), ApiError> {
+    if call.context.metadata.image().brokers().contains_key(&id) {
+        return Ok(());
     }
-    to(backend, id, call).await.map(Some)
+    let detail = format!("no member of the cluster has the id {id}");
+    Err(Problem::new(404, UnknownNode, "Not Found", detail, SEE_NODES).into())
 }
 
 /// The responses of several nodes.
@@ -158,16 +175,16 @@ pub(super) struct Gathered<T> {
 
 /// Sends the same request to all other members. A forwarded request is not sent on, because the node that
 /// forwarded it contacts all members itself.
-pub(super) async fn gather<T: DeserializeOwned>(backend: &dyn AdminBackend, call: Call) -> Gathered<T> {
+pub(super) async fn gather<T: DeserializeOwned>(call: &Call, request: Outgoing) -> Gathered<T> {
     let mut gathered = Gathered { responses: Vec::new(), missing: Vec::new() };
-    if is_forwarded() {
+    if call.is_forwarded {
         return gathered;
     }
-    let others = backend.members_alive().into_iter().filter(|(node, _)| *node != backend.node_id());
-    let calls = others.map(|(node, alive)| {
-        let call = call.clone();
+    let members: Vec<i32> = call.context.metadata.image().brokers().keys().copied().collect();
+    let calls = members.into_iter().filter(|node| *node != call.context.id()).map(|node| {
+        let (request, alive) = (request.clone(), call.context.liveness.is_alive(node));
         async move {
-            let reply = if alive { call_node(backend, node, call, GATHERING).await.ok() } else { None };
+            let reply = if alive { call_node(call, node, request, GATHERING).await.ok() } else { None };
             let reply = reply.filter(|reply| reply.status == 200);
             (node, reply.and_then(|reply| serde_json::from_str(&reply.body).ok()))
         }
@@ -181,30 +198,24 @@ pub(super) async fn gather<T: DeserializeOwned>(backend: &dyn AdminBackend, call
     gathered
 }
 
-/// Whether the request that is being handled was forwarded by another node.
-pub(super) fn is_forwarded() -> bool {
-    caller::current().is_some_and(|caller| caller.forwarded)
-}
-
-async fn call_node(
-    backend: &dyn AdminBackend,
-    node: i32,
-    call: Call,
-    patience: Duration,
-) -> Result<Reply, ApiError> {
-    let caller = caller::current().filter(|caller| !caller.forwarded);
-    let Some(caller) = caller else {
+async fn call_node(call: &Call, node: i32, request: Outgoing, patience: Duration) -> Result<Reply, ApiError> {
+    if call.is_forwarded {
         return Err(unavailable(
             WrongNode,
             format!("node {node} must handle the request, which has already been forwarded once"),
         ));
+    }
+    let client_address = call.caller.view.as_ref().map(AclView::address);
+    let head = Head {
+        method: request.method,
+        path: request.path_and_query,
+        principal: call.principal.clone(),
+        client_address,
     };
-    let client_address = crate::ambient::view().map(|view| view.address());
-    let head =
-        Head { method: call.method, path: call.path_and_query, principal: caller.principal, client_address };
     let head = serde_json::to_vec(&head).map_err(|error| unavailable(NodeUnreachable, error.to_string()))?;
-    let response = match timeout(patience, backend.pass_on(node, head.into(), call.body)).await {
-        Ok(response) => response,
+    let sent = call.context.caller.call(node, AdminRequest { head: head.into(), body: request.body });
+    let response = match timeout(patience, sent).await {
+        Ok(response) => response.map_err(|error| error.to_string()),
         Err(_) => Err(format!("it did not respond within {patience:?}")),
     };
     response

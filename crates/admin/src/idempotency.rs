@@ -24,16 +24,17 @@ use chronik_admin_types::ErrorCode::{
     self, IdempotencyKeyReused, IdempotencyKeyRunning, IdempotencyResponseWithheld,
 };
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::Access;
+use chronik_admin_types::v1::{Access, MAX_BODY};
+use chronik_node::base::acl_view::ViewId;
 use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use tokio::time::Instant;
 
-use super::AdminBackend;
-use super::api_error::ApiError;
-use super::body::MAX_BODY;
-use super::bound::ViewId;
-use super::caller::Principal;
+use crate::api_error::ApiError;
+use crate::body::too_large;
+use crate::bound::view_of;
+use crate::call::Server;
+use crate::principal::Principal;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 /// Longest key, in bytes.
@@ -152,7 +153,7 @@ impl Drop for Running {
 
 /// Middleware that runs a change only once per key. Requests without a key, and those that only read, pass.
 pub(super) async fn once(
-    State((responses, backend)): State<(SharedCache, Arc<dyn AdminBackend>)>,
+    State((responses, server)): State<(SharedCache, Arc<Server>)>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -162,8 +163,7 @@ pub(super) async fn once(
     match (key, request.extensions().get::<Principal>().cloned()) {
         (Some(key), Some(principal)) => match key.to_str() {
             Ok(key) if (1..=MAX_KEY).contains(&key.len()) => {
-                let name = (principal.key_id, key.to_owned());
-                run(responses, &*backend, name, request, next)
+                run(responses, &server, &principal, key, request, next)
                     .await
                     .unwrap_or_else(IntoResponse::into_response)
             }
@@ -179,17 +179,16 @@ pub(super) async fn once(
 
 async fn run(
     responses: SharedCache,
-    backend: &dyn AdminBackend,
-    name: Name,
+    server: &Server,
+    principal: &Principal,
+    key: &str,
     request: Request,
     next: Next,
 ) -> Result<Response, ApiError> {
-    let view = crate::bound::view_of(backend, request.extensions())?.map(|view| view.id());
+    let name = (principal.key_id.clone(), key.to_owned());
+    let view = view_of(server, principal, request.extensions())?.map(|view| view.id());
     let (parts, body) = request.into_parts();
-    let body = to_bytes(body, MAX_BODY).await.map_err(|_| {
-        let detail = format!("the body was not received or is larger than {MAX_BODY} bytes");
-        ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, "send a smaller body")
-    })?;
+    let body = to_bytes(body, MAX_BODY).await.map_err(|_| too_large(MAX_BODY, "send a smaller body"))?;
     let fingerprint = fingerprint(&parts.method, &parts.uri.to_string(), &body);
     let known = responses.lock().begin(&name, fingerprint, Instant::now());
     match known {

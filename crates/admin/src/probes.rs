@@ -2,8 +2,8 @@
 
 use std::future::ready;
 
-use axum::extract::State;
 use axum::http::StatusCode;
+use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
 use chronik_admin_types::v1::{LIVENESS, Probe, READINESS};
@@ -12,7 +12,7 @@ use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use super::route::{Backend, Route};
+use super::route::Route;
 use super::server::{LIMITS, serve_within};
 
 /// Serves only the two probes, without TLS, until the future is dropped. The node need not have started.
@@ -29,23 +29,13 @@ pub(super) fn router(readiness: Readiness) -> Router {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::read("nodes", &LIVENESS).summary("Whether this process responds.").handler(live),
-        Route::read("nodes", &READINESS)
-            .summary(
-                "Whether this node can store records, has caught up, and is not stopping. 503 with the same body if \
-                 not. Failures of other nodes do not change it.",
-            )
-            .statuses(&[200, 503])
-            .handler(readiness),
+        Route::json(&LIVENESS).open(async |_| live().await.into_response()),
+        Route::json(&READINESS).open(async |server| respond(server.ports.readiness.get()).into_response()),
     ]
 }
 
 async fn live() -> Json<Probe> {
     Json(Probe { ok: true, detail: "live".into() })
-}
-
-async fn readiness(State(backend): Backend) -> (StatusCode, Json<Probe>) {
-    respond(backend.readiness())
 }
 
 fn respond(probe: Probe) -> (StatusCode, Json<Probe>) {

@@ -6,15 +6,9 @@
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use axum::extract::Request;
+use axum::http::{Method, Uri};
 use chronik_kafka::LogRateLimiter;
 use tokio::time::Instant;
-
-use super::AdminBackend;
-use chronik_node::base::metrics::MetricsSnapshot;
-
-/// Extracts the counters in a handler.
-pub(super) type Counts = axum::Extension<std::sync::Arc<RejectedRequests>>;
 
 /// Longest part of a method or path that is logged, in characters.
 const SHOWN: usize = 200;
@@ -32,23 +26,28 @@ pub(super) struct RejectedRequests {
 impl RejectedRequests {
     /// Notes a rejection. `key` is the id of the key, if it has one. Rejections with status 429 are only counted, because
     /// the attempts before them are in the log.
-    pub(super) fn note(&self, status: u16, peer: Option<IpAddr>, request: &Request, key: Option<&str>) {
+    pub(super) fn note(
+        &self,
+        status: u16,
+        peer: Option<IpAddr>,
+        method: &Method,
+        uri: &Uri,
+        key: Option<&str>,
+    ) {
         let Some(at) = STATUSES.iter().position(|known| *known == status) else { return };
         self.counts[at].fetch_add(1, Ordering::Relaxed);
         let (Some(peer), true) = (peer, status != 429) else { return };
         let Some(held_back) = self.lines.may_log(Instant::now()) else { return };
-        let method = shown(request.method().as_str());
-        let path = shown(request.uri().path());
+        let method = shown(method.as_str());
+        let path = shown(uri.path());
         let key = key.unwrap_or_default();
         // The `Debug` format escapes line breaks in untrusted text.
         tracing::warn!(status, %peer, ?method, ?path, key, held_back, "the admin API refused a request");
     }
 
-    /// Returns the node's metrics, with these counts added.
-    pub(super) async fn measured(&self, backend: &dyn AdminBackend) -> MetricsSnapshot {
-        let count = |(status, count): (u16, &AtomicU64)| (status, count.load(Ordering::Relaxed));
-        let admin_refused = STATUSES.into_iter().zip(&self.counts).map(count).collect();
-        MetricsSnapshot { admin_refused, ..backend.metrics().await }
+    /// Returns each status with its count.
+    pub(super) fn counts(&self) -> impl Iterator<Item = (u16, u64)> {
+        STATUSES.into_iter().zip(self.counts.iter().map(|count| count.load(Ordering::Relaxed)))
     }
 }
 

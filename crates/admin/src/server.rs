@@ -1,6 +1,6 @@
 //! The connections of the admin API. Everything about them is limited: their number, their lifetime, the time
 //! for the TLS handshake, and the size of the request head. Only routes that change something read a body, of
-//! at most [`MAX_BODY`](super::body::MAX_BODY) bytes and within the lifetime of the connection. When the
+//! at most [`MAX_BODY`](chronik_admin_types::v1::MAX_BODY) bytes and within the lifetime of the connection. When the
 //! maximum number of connections is reached, one of the [`Unauthenticated`] connections is evicted. Writes of
 //! [records](super::records) have a larger limit of their own. TLS handshakes take one thread of their own.
 

@@ -17,31 +17,32 @@ use axum::{Extension, Json, Router};
 use chronik_admin_types::ErrorCode::Starting;
 use chronik_admin_types::v1::{HEALTH_REPORT, NODE_HEALTH};
 use chronik_admin_types::{Health, Problem, Reason};
+use chronik_metadata::MetadataImage;
+use chronik_node::base::readiness::Readiness;
+use chronik_node::data::access::keys::{FirstKey, id_of};
 use chronik_status::views::starting::{Start, diagnose};
 
-use super::api_error::ApiError;
-use super::auth::{PeerAddress, identify, offered};
-use super::keys::id_of;
-use super::rejected_requests::{Counts, RejectedRequests};
-use super::stale_metadata::accepts_stale;
-use super::tokens::offered_token;
-use super::{FirstKey, Readiness, StoredKey};
+use crate::api_error::ApiError;
+use crate::auth::{PeerAddress, identify, offered, offered_token};
+use crate::rejected_requests::RejectedRequests;
+use crate::stale_metadata::accepts_stale;
 
-/// A node that does not serve yet. All methods return at once.
-pub trait StartingNode: Send + Sync + 'static {
+/// The state of a node that does not serve yet.
+pub struct StartingNode {
     /// Its broker id.
-    fn node_id(&self) -> i32;
+    pub node_id: i32,
     /// The state of its start.
-    fn start(&self) -> Start;
-    /// A key of its metadata, which may be stale.
-    fn key(&self, id: &str) -> Option<StoredKey>;
-    /// The cluster's first key, likewise.
-    fn first_key(&self) -> FirstKey;
+    pub start: Start,
+    /// Its metadata, which may be stale; `None` until it is read.
+    pub image: Option<Arc<MetadataImage>>,
+    /// The cluster's first key, which may be stale too.
+    pub first_key: FirstKey,
 }
 
-type Node = State<Arc<dyn StartingNode>>;
+/// Returns the current state.
+type Node = Arc<dyn Fn() -> StartingNode + Send + Sync>;
 
-pub(super) fn router(node: Arc<dyn StartingNode>, readiness: Readiness) -> Router {
+pub(super) fn router(node: Node, readiness: Readiness) -> Router {
     Router::new()
         .route(NODE_HEALTH.path, get(health))
         .fallback(other_route)
@@ -50,27 +51,33 @@ pub(super) fn router(node: Arc<dyn StartingNode>, readiness: Readiness) -> Route
         .merge(crate::probes::router(readiness))
 }
 
-async fn health(State(node): Node) -> (StatusCode, Json<Health>) {
+async fn health(State(node): State<Node>) -> (StatusCode, Json<Health>) {
+    let node = node();
     let reasons =
-        vec![Reason { code: Starting.to_string(), message: node.start().stage.summary(node.node_id()) }];
-    (StatusCode::SERVICE_UNAVAILABLE, Json(Health { healthy: false, node_id: node.node_id(), reasons }))
+        vec![Reason { code: Starting.to_string(), message: node.start.stage.summary(node.node_id) }];
+    (StatusCode::SERVICE_UNAVAILABLE, Json(Health { healthy: false, node_id: node.node_id, reasons }))
 }
 
-async fn other_route(State(node): Node, Extension(rejected): Counts, request: Request) -> Response {
-    let identified = identify(|id| node.key(id), &node.first_key(), request.headers());
+async fn other_route(
+    State(node): State<Node>,
+    Extension(rejected): Extension<Arc<RejectedRequests>>,
+    request: Request,
+) -> Response {
+    let node = node();
+    let identified = identify(node.image.as_deref(), &node.first_key, request.headers());
     // No ACLs apply yet, so a bound key gets no diagnosis.
     if !identified.as_ref().is_ok_and(|principal| principal.kafka_principal.is_none()) {
         if let (Err(error), Some(key), None) =
             (identified, offered(request.headers()), offered_token(request.headers()))
         {
             let peer = request.extensions().get::<PeerAddress>().map(|peer| peer.0);
-            rejected.note(error.status(), peer, &request, id_of(key));
+            rejected.note(error.status(), peer, request.method(), request.uri(), id_of(key));
         }
         let hint = "use another node, or see this node's log. Its diagnosis needs a key that it knows, such as its \
                     CHRONIK_ADMIN_API_KEY or admin.key";
-        return unavailable(node.start().stage.summary(node.node_id()), hint);
+        return unavailable(node.start.stage.summary(node.node_id), hint);
     }
-    let (report, uri) = (diagnose(node.node_id(), &node.start()), request.uri());
+    let (report, uri) = (diagnose(node.node_id, &node.start), request.uri());
     if request.method() == Method::GET && uri.path() == HEALTH_REPORT.path && accepts_stale(uri) {
         return Json(report).into_response();
     }

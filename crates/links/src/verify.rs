@@ -7,13 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
-use chronik_admin_types::ErrorCode::{NotLinked, VerificationFailed, VerificationIncomplete};
-use chronik_admin_types::v1::{LinkVerdict, LinkVerification, VerifyLinkRequest};
+use chronik_admin_types::ErrorCode::{NotLinked, VerificationFailed};
+use chronik_admin_types::v1::{LinkVerification, VerifyLinkRequest};
 use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_link::checksums::{Page, page};
 use chronik_link::comparison::{Comparison, Side};
-use chronik_link::inventory::{log_start_difference, topic_difference};
 use chronik_link::source::{Bounds, FetchOptions, Place, Position, Source, Which};
 use chronik_log::batch::PREFIX_LEN;
 use chronik_log::{BatchError, batches};
@@ -128,45 +127,6 @@ impl Links {
         };
         let message = format!("{topic}-{partition} cannot be compared: {cause}");
         Err(unavailable(VerificationFailed, message, "see chronikctl health, and try again"))
-    }
-
-    /// Like [`Self::verify`], but a result without differences covers all records that the source has. The error
-    /// is a conflict, because after a 503 an older chronikctl still prints "Equal" for the other partitions.
-    pub async fn verify_completely(
-        self: Arc<Self>,
-        topic: &str,
-        request: VerifyLinkRequest,
-        caller: &Caller,
-    ) -> Result<LinkVerification, ServiceError> {
-        let checked = match self.clone().verify(topic, request, caller).await {
-            Ok(result) if result.done && result.differing_records == 0 => {
-                self.check_complete(&result).await.map(|()| result)
-            }
-            Err(error) if error.code == VerificationFailed => Err(error.into()),
-            other => return other,
-        };
-        checked.map_err(|cause| {
-            let remedy = "see chronikctl link describe; a current chronikctl lists all that is not compared";
-            conflict(VerificationIncomplete, format!("not everything could be compared: {cause}"), remedy)
-        })
-    }
-
-    async fn check_complete(&self, result: &LinkVerification) -> anyhow::Result<()> {
-        if let Some(error) = LinkVerdict::new(vec![result.clone()], Vec::new(), Vec::new()).errors.pop() {
-            bail!(error);
-        }
-        let (image, LinkVerification { topic: name, partition, .. }) =
-            (self.context.metadata.image(), result);
-        let topic = image.topic(name).context("the topic was deleted")?;
-        let (link, source_id, _) = origin(&image, topic).context("the link was deleted")?;
-        let source = &self.remote(link)?.source;
-        let topology = source.topology(Some(&[name])).await?;
-        let place = topology.place(name, source_id, *partition)?;
-        let Bounds { log_start, log_end, .. } = bounds(source, &place).await?;
-        log_start_difference(result.from_offset.min(log_end), 0..=log_start)
-            .map(|text| format!("{name}-{partition}: {text}"))
-            .or_else(|| topic_difference(&image, topic, &topology, &self.context.topic_defaults()))
-            .map_or(Ok(()), |difference| Err(anyhow!(difference)))
     }
 
     pub(super) async fn verify_here(

@@ -4,6 +4,7 @@
 //!
 //! | Layer | Purpose |
 //! |---|---|
+//! | [`timelines`] | Abandons a timeline of the archive |
 //! | [`Services`] | Connects the services |
 //! | [`status`] | Reports, health and metrics |
 //! | [`placement`], [`reattach`] | Replica and leader moves, and recovery; returns promoted topics to their link |
@@ -16,5 +17,6 @@ pub mod placement;
 pub mod reattach;
 mod services;
 pub mod status;
+pub mod timelines;
 
 pub use services::Services;

@@ -10,10 +10,11 @@ use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
     ChangedValue, GroupInfo, GroupSummary, RedeliverLettersRequest, partition_named,
 };
+use chronik_node::base::caller::Caller;
 
-use super::{AclView, HIDDEN_NAME, denial, require};
-use crate::AdminBackend;
+use super::{AclView, HIDDEN_NAME, denial};
 use crate::api_error::ApiError;
+use crate::call::Call;
 
 /// The setting of a group whose value is a topic.
 const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
@@ -66,8 +67,8 @@ pub(crate) fn summaries(view: &AclView, groups: &[GroupSummary]) -> Vec<GroupSum
 }
 
 /// Hides a dead-letter topic that the caller may not describe, and the errors that name it.
-pub(crate) fn detail(mut group: GroupInfo) -> GroupInfo {
-    let (Some(view), Some(share)) = (crate::ambient::view(), &mut group.share) else { return group };
+pub(crate) fn detail(caller: &Caller, mut group: GroupInfo) -> GroupInfo {
+    let (Some(view), Some(share)) = (&caller.view, &mut group.share) else { return group };
     if share.dead_letter_topic.as_ref().is_some_and(|topic| view.sees_topic(topic)) {
         return group;
     }
@@ -81,20 +82,20 @@ pub(crate) fn detail(mut group: GroupInfo) -> GroupInfo {
 /// A change of offsets needs `read` on its topics, as `OffsetCommit` does. Without `topics`, these are the group's
 /// visible topics.
 pub(crate) async fn require_topics(
-    backend: &dyn AdminBackend,
+    call: &Call,
     group: &str,
     topics: Option<&[String]>,
 ) -> Result<(), ApiError> {
-    let require_read = |topic: &str| require(Operation::Read, ResourceType::Topic, topic);
+    let require_read = |topic: &str| Ok(call.caller.require(Operation::Read, ResourceType::Topic, topic)?);
     if let Some(topics) = topics {
         return topics.iter().try_for_each(|topic| require_read(topic));
     }
-    if crate::ambient::view().is_none() {
+    if call.caller.view.is_none() {
         return Ok(());
     }
-    let group = match backend.describe_group(group.to_owned()).await {
+    let group = match call.consumer_groups.describe_group(group, &call.caller).await {
         // The change reports this with its own remedy.
-        Err(problem) if problem.code == UnknownGroup => return Ok(()),
+        Err(error) if error.code == UnknownGroup => return Ok(()),
         described => described?,
     };
     let assigned = group.members_detail.iter().flat_map(|member| &member.assignment);
@@ -106,22 +107,22 @@ pub(crate) async fn require_topics(
 
 /// Sending dead letters back needs `read` on them and on their records' topics, and `write` on those to republish.
 pub(crate) async fn require_letters(
-    backend: &dyn AdminBackend,
+    call: &Call,
     group: &str,
     request: &RedeliverLettersRequest,
 ) -> Result<(), ApiError> {
-    let Some(view) = crate::ambient::view() else { return Ok(()) };
+    let Some(view) = &call.caller.view else { return Ok(()) };
     let selected = request.filter.topic.as_ref().map(std::slice::from_ref);
-    require_topics(backend, group, selected).await?;
-    let group = backend.describe_group(group.to_owned()).await?;
+    require_topics(call, group, selected).await?;
+    let group = call.consumer_groups.describe_group(group, &call.caller).await?;
     let Some(share) = group.share else { return Ok(()) };
     match &share.dead_letter_topic {
-        Some(topic) if !view.sees_topic(topic) => return Err(denial::hidden_topic(&view).into()),
-        Some(topic) => require(Operation::Read, ResourceType::Topic, topic)?,
+        Some(topic) if !view.sees_topic(topic) => return Err(denial::hidden_topic(view).into()),
+        Some(topic) => view.require(Operation::Read, ResourceType::Topic, topic)?,
         None => {}
     }
     let unavailable = share.unavailable.iter().filter_map(|it| Some(partition_named(it)?.0));
     let own = group.summary.topics.iter().map(String::as_str).chain(unavailable);
     let mut written = own.filter(|topic| request.republish && selected.is_none_or(|only| only[0] == *topic));
-    written.try_for_each(|topic| require(Operation::Write, ResourceType::Topic, topic))
+    Ok(written.try_for_each(|topic| view.require(Operation::Write, ResourceType::Topic, topic))?)
 }

@@ -1,85 +1,90 @@
-//! Applies the [`AclRule`] of an endpoint before its handler runs.
+//! Creates the caller of a request, and applies the [`AclRule`] of its endpoint before the handler runs.
 //!
-//! Must never: run the handler of a bound caller without its view.
+//! Must never: create the caller of a bound key without its view.
 
 use std::sync::Arc;
 
-use axum::extract::{FromRequestParts, RawPathParams, Request};
+use axum::extract::Request;
 use axum::http::StatusCode;
-use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use chronik_acl::ResourceType;
-use chronik_admin_types::v1::{Access, AclRule};
-use chronik_history::entry::{READ_RECORDS, WRITE_RECORDS};
+use chronik_admin_types::v1::{AclRule, Declaration, Right};
+use chronik_node::base::acl_view::AclView;
+use chronik_node::base::caller::Caller;
+use chronik_node::base::denial;
 
-use super::{AclView, denial};
-use crate::AdminBackend;
+use super::view_of;
 use crate::api_error::ApiError;
-use crate::name::Name;
-use crate::records::RecordRequests;
-use crate::rejected_requests::RejectedRequests;
-use crate::route::ErasedHandler;
-use chronik_node::base::errors::ServiceError;
+use crate::auth::host_of;
+use crate::call::{Call, Server};
+use crate::forward::Forwarded;
+use crate::parameters::segments;
+use crate::principal::Principal;
+use crate::records::action_of;
+use crate::route::Handler;
 
 /// Runs the handler if the caller is unbound, or if the rule admits it.
 pub(crate) async fn run(
-    rule: AclRule,
-    handler: ErasedHandler,
+    server: Arc<Server>,
+    declaration: Declaration,
+    principal: Principal,
+    handler: &Handler,
     request: Request,
-    backend: Arc<dyn AdminBackend>,
 ) -> Response {
-    let view = match crate::bound::view_of(&*backend, request.extensions()) {
-        Ok(Some(view)) => view,
-        Ok(None) => return handler(request, backend).await,
+    let (head, body) = request.into_parts();
+    let view = match view_of(&server, &principal, &head.extensions) {
+        Ok(view) => view,
         Err(denial) => return denial.into_response(),
     };
-    let (mut parts, body) = request.into_parts();
-    let rejected = parts.extensions.get::<Arc<RejectedRequests>>().cloned();
-    let mut logged = Request::default();
-    (*logged.method_mut(), *logged.uri_mut()) = (parts.method.clone(), parts.uri.clone());
-    let response = match admit(rule, &view, &mut parts).await {
-        Ok(()) => {
-            crate::ambient::with_view(view.clone(), handler(Request::from_parts(parts, body), backend)).await
-        }
+    let caller = Caller {
+        key_id: principal.key_id.clone(),
+        key_name: principal.key_name.clone(),
+        role: principal.role,
+        rights: Right::in_effect(principal.role, &principal.allow),
+        host: host_of(&head.extensions),
+        view: view.clone(),
+    };
+    let (method, uri) = (head.method.clone(), head.uri.clone());
+    let is_forwarded = head.extensions.get::<Forwarded>().is_some();
+    let mut call = Call { server: server.clone(), caller, principal, is_forwarded, declaration, head };
+    let response = match admit(&mut call).await {
+        Ok(segments) => handler(call, segments, body).await.into_response(),
         Err(denial) => denial,
     };
-    if let Some(rejected) = rejected.filter(|_| response.status() == StatusCode::FORBIDDEN) {
-        rejected.note(403, Some(view.address()), &logged, Some(view.key_id()));
+    if let Some(view) = view.filter(|_| response.status() == StatusCode::FORBIDDEN) {
+        server.rejected.note(403, Some(view.address()), &method, &uri, Some(view.key_id()));
     }
     response
 }
 
-async fn admit(rule: AclRule, view: &AclView, parts: &mut Parts) -> Result<(), Response> {
-    let decision = match rule {
-        AclRule::Nodes | AclRule::Handler => Ok(()),
-        AclRule::Cluster(operation) => view.require_on_cluster(operation),
-        AclRule::Group(operation) => {
-            let Name(group) = Name::from_request_parts(parts, &()).await?;
-            view.require(operation, ResourceType::Group, &group)
-        }
-        AclRule::Topic(operation) => {
-            let parameters = RawPathParams::from_request_parts(parts, &()).await;
-            let parameters = parameters.map_err(IntoResponse::into_response)?;
-            match parameters.iter().find(|(name, _)| *name == "topic") {
-                Some((_, topic)) => view
-                    .require(operation, ResourceType::Topic, topic)
-                    .inspect_err(|denial| audit_record_access(parts, topic, denial)),
-                None => Err(denial::unbound_only(view)),
-            }
-        }
-        _ => Err(denial::unbound_only(view)),
-    };
-    decision.map_err(|denial| ApiError::from(denial).into_response())
+/// Returns the parameters in the path if the rule admits the caller.
+async fn admit(call: &mut Call) -> Result<Vec<String>, Response> {
+    let segments = segments(&mut call.head).await?;
+    if let Some(view) = &call.caller.view {
+        apply(call, view, &segments).map_err(IntoResponse::into_response)?;
+    }
+    Ok(segments.into_iter().map(|(_, value)| value).collect())
 }
 
-/// The audit log has every access to records, including the denied ones.
-fn audit_record_access(parts: &Parts, topic: &str, denial: &ServiceError) {
-    let action = match parts.extensions.get() {
-        Some(Access::ReadRecords) => READ_RECORDS,
-        Some(Access::WriteRecords) => WRITE_RECORDS,
-        _ => return,
+fn apply(call: &Call, view: &AclView, segments: &[(String, String)]) -> Result<(), ApiError> {
+    let named = |kind: &str| {
+        let segment = segments.iter().find(|(name, _)| name == kind);
+        segment.map(|(_, value)| value.as_str()).ok_or_else(|| denial::unbound_only(view))
     };
-    if let Some(records) = parts.extensions.get::<Arc<RecordRequests>>() {
-        records.log.begin(action, topic, None).fail(denial.code.as_str());
-    }
+    let decision = match call.declaration.acl_rule {
+        AclRule::Nodes | AclRule::Handler => Ok(()),
+        AclRule::Cluster(operation) => view.require_on_cluster(operation),
+        AclRule::Group(operation) => view.require(operation, ResourceType::Group, named("group")?),
+        AclRule::Topic(operation) => {
+            let topic = named("topic")?;
+            // The audit log has every access to records, including the denied ones.
+            view.require(operation, ResourceType::Topic, topic).inspect_err(|denial| {
+                if let Some(right) = call.declaration.access.right() {
+                    call.begin_access(action_of(right), topic, None).fail(denial.code.as_str());
+                }
+            })
+        }
+        AclRule::Denied => Err(denial::unbound_only(view)),
+    };
+    Ok(decision?)
 }

@@ -15,6 +15,7 @@ use chronik_admin_types::v1::{
     Object, PartitionChange, numbers, partition_named,
 };
 use chronik_history::{Change, Entry, ExactChange, Subject};
+use chronik_node::base::caller::Caller;
 
 use super::{AclView, denial, groups};
 use chronik_node::base::errors::ServiceError;
@@ -216,8 +217,8 @@ fn is_visible_offset(view: &AclView, value: &ChangedValue) -> bool {
 }
 
 /// Rejects the timeline of a hidden topic, partition or group, which would otherwise appear to have no events.
-pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
-    let Some(view) = crate::ambient::view() else { return Ok(()) };
+pub(crate) fn require_object(caller: &Caller, object: &str) -> Result<(), ServiceError> {
+    let Some(view) = &caller.view else { return Ok(()) };
     let is_visible = |name| view.sees_topic(name) || view.sees_partition(name) || view.sees_group(name);
     match Object::from(object) {
         Object::Topic(topic) | Object::Partition(topic, _) => view.require(Describe, Topic, &topic),
@@ -233,27 +234,31 @@ pub(crate) fn require_object(object: &str) -> Result<(), ServiceError> {
 }
 
 /// An undo needs the operations of the change that it makes.
-pub(crate) fn require_undo(object: &Object, change: &ExactChange) -> Result<(), ServiceError> {
-    let Some(view) = crate::ambient::view() else { return Ok(()) };
+pub(crate) fn require_undo(
+    caller: &Caller,
+    object: &Object,
+    change: &ExactChange,
+) -> Result<(), ServiceError> {
+    let Some(view) = &caller.view else { return Ok(()) };
     match change {
         ExactChange::Metadata(revision) | ExactChange::Destructive { revision, .. } => {
             match (&revision.subject, object) {
                 (Subject::Topic { .. }, Object::Topic(topic)) => view.require(AlterConfigs, Topic, topic),
                 (Subject::Quota { .. }, _) => view.require_on_cluster(AlterConfigs),
                 (Subject::Acl { .. }, _) => view.require_on_cluster(Alter),
-                _ => Err(denial::unbound_only(&view)),
+                _ => Err(denial::unbound_only(view)),
             }
         }
         ExactChange::Offsets(revision) => {
             view.require(Read, Group, &revision.group)?;
             if revision.topics.iter().any(|it| !view.sees_topic(&it.topic)) {
-                return Err(denial::hidden_topic(&view));
+                return Err(denial::hidden_topic(view));
             }
             revision.topics.iter().try_for_each(|it| view.require(Read, Topic, &it.topic))?;
             let deletes_offsets = revision.offsets().any(|(_, _, before, _)| before.is_none());
             if deletes_offsets { view.require(Delete, Group, &revision.group) } else { Ok(()) }
         }
-        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(&view)),
+        ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(view)),
     }
 }
 

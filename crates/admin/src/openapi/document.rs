@@ -2,18 +2,56 @@
 
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{Access, Delta, Past};
+use chronik_admin_types::v1::{Access, Declaration, Delta, HttpMethod, Past};
 use chronik_admin_types::{API_KEY_HEADER, PROBLEM_JSON, Problem};
 use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
+use utoipa::openapi::schema::Schema;
+use utoipa::openapi::{Ref, RefOr};
 
-use crate::route::{Content, Route, SchemaType};
+use crate::route::Route;
+
+/// A type that requests or responses contain.
+#[derive(Clone, Copy)]
+pub(crate) struct SchemaType {
+    /// Its name among the schemas.
+    name: fn() -> String,
+    /// Adds its schema and those that it refers to.
+    collect: fn(&mut Vec<(String, RefOr<Schema>)>),
+}
+
+impl SchemaType {
+    pub(crate) fn of<T: ToSchema>() -> Self {
+        Self { name: || T::name().into_owned(), collect: collect::<T> }
+    }
+
+    fn reference(self) -> Ref {
+        Ref::from_schema_name((self.name)())
+    }
+}
+
+fn collect<T: ToSchema>(schemas: &mut Vec<(String, RefOr<Schema>)>) {
+    schemas.push((T::name().into_owned(), T::schema()));
+    T::schemas(schemas);
+}
+
+/// The content of a successful response.
+#[derive(Clone, Copy)]
+pub(crate) enum Content {
+    /// JSON.
+    Json(SchemaType),
+    /// Server-sent events whose data are JSON.
+    Events(SchemaType),
+    /// Text of this media type.
+    Text(&'static str),
+}
 
 /// The whole document.
 pub(crate) fn document(routes: &[Route]) -> Value {
     let mut paths = Map::new();
     for route in routes {
-        let path = paths.entry(route.path).or_insert_with(|| json!({}));
-        path[route.method] = operation(route);
+        let path = paths.entry(route.declaration.path).or_insert_with(|| json!({}));
+        path[route.declaration.method.name()] = operation(route);
     }
     json!({
         "openapi": "3.1.0",
@@ -36,7 +74,7 @@ pub(crate) fn document(routes: &[Route]) -> Value {
 fn schemas(routes: &[Route]) -> BTreeMap<String, Value> {
     let mut found = Vec::new();
     for route in routes {
-        if let Some((request, _)) = route.request {
+        if let Some(request) = route.request {
             (request.collect)(&mut found);
         }
         if let Content::Json(schema) | Content::Events(schema) = route.response {
@@ -47,36 +85,31 @@ fn schemas(routes: &[Route]) -> BTreeMap<String, Value> {
     (SchemaType::of::<Delta>().collect)(&mut found);
     (SchemaType::of::<Past>().collect)(&mut found);
     (SchemaType::of::<Problem>().collect)(&mut found);
-    let mut schemas: BTreeMap<_, _> = found.into_iter().map(|(name, schema)| (name, json!(schema))).collect();
-    for (request, _) in routes.iter().filter(|route| route.reads_dry_run).filter_map(|route| route.request) {
-        schemas.entry((request.name)()).or_default()["properties"]["dry_run"] =
-            json!({ "type": "boolean", "description": "Validate the request without applying it." });
-    }
-    schemas
+    found.into_iter().map(|(name, schema)| (name, json!(schema))).collect()
 }
 
 fn operation(route: &Route) -> Value {
     let mut operation = json!({
-        "tags": [route.tag],
-        "summary": route.summary,
-        "parameters": parameters(route),
+        "tags": [route.declaration.tag],
+        "summary": route.declaration.summary,
+        "parameters": parameters(&route.declaration),
         "responses": responses(route),
     });
-    if route.access != Access::Open {
+    if route.declaration.access != Access::Open {
         operation["security"] = json!([{ "key": [] }]);
-        operation["x-role"] = json!(route.access.admitted_role());
+        operation["x-role"] = json!(route.declaration.access.admitted_role());
     }
-    if let Some(right) = route.access.right() {
+    if let Some(right) = route.declaration.access.right() {
         operation["x-right"] = json!(right);
     }
-    if let Some((schema, example)) = route.request {
+    if let Some((schema, example)) = route.request.zip(route.declaration.example) {
         let example: Value = serde_json::from_str(example).unwrap_or_default();
         operation["requestBody"] = json!({ "content": { "application/json": { "schema": schema.reference(), "example": example } } });
     }
     operation
 }
 
-fn parameters(route: &Route) -> Vec<Value> {
+fn parameters(declaration: &Declaration) -> Vec<Value> {
     let parameter = |place: &str, name: &str, description: &str| {
         json!({
             "name": name,
@@ -86,13 +119,14 @@ fn parameters(route: &Route) -> Vec<Value> {
             "schema": { "type": "string" },
         })
     };
-    let parts = route.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
+    let parts = declaration.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
     let in_path = parts.map(|name| parameter("path", name, "identifies the resource"));
-    let in_query = route.query.iter().map(|(name, meaning)| parameter("query", name, meaning));
-    let in_head = route.headers.iter().map(|(name, meaning)| parameter("header", name, meaning));
-    let repeated = (route.method != "get" && route.access != Access::ReadRecords).then(|| {
-        parameter("header", "Idempotency-Key", "a retry with the same key returns the first response")
-    });
+    let in_query = declaration.query.iter().map(|(name, meaning)| parameter("query", name, meaning));
+    let in_head = declaration.headers.iter().map(|(name, meaning)| parameter("header", name, meaning));
+    let repeated =
+        (declaration.method != HttpMethod::Get && declaration.access != Access::ReadRecords).then(|| {
+            parameter("header", "Idempotency-Key", "a retry with the same key returns the first response")
+        });
     in_path.chain(in_query).chain(in_head).chain(repeated).collect()
 }
 
@@ -111,10 +145,10 @@ fn responses(route: &Route) -> Value {
             "content": { PROBLEM_JSON: { "schema": SchemaType::of::<Problem>().reference() } },
         },
     });
-    for status in route.statuses {
+    for status in route.declaration.statuses {
         responses[status.to_string()] = json!({ "description": "the response", "content": content });
     }
-    if route.reads_dry_run {
+    if !route.declaration.has_plan {
         responses["204"] = json!({ "description": "the dry run found no problem" });
     }
     responses

@@ -8,13 +8,13 @@ mod page;
 #[cfg(test)]
 mod tests;
 
+use axum::Json;
 use axum::http::header::{CONTENT_SECURITY_POLICY, HeaderName, X_CONTENT_TYPE_OPTIONS};
-use axum::response::Html;
-use axum::{Extension, Json};
+use axum::response::{Html, IntoResponse};
 use chronik_admin_types::v1::{API_REFERENCE, OPENAPI};
 use serde_json::Value;
 
-pub(super) use self::document::document;
+pub(super) use self::document::{Content, SchemaType, document};
 use self::page::page;
 use crate::route::Route;
 
@@ -22,30 +22,16 @@ use crate::route::Route;
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; \
                       frame-ancestors 'none'";
 
-/// Returns all routes of the API. The router passes this to the handlers.
-#[derive(Clone, Copy)]
-pub(super) struct AllRoutes(pub fn() -> Vec<Route>);
-
-pub(super) fn routes() -> Vec<Route> {
+/// `document` returns the description of all routes, including these.
+pub(super) fn routes(document: fn() -> Value) -> Vec<Route> {
     vec![
-        Route::text("description", &OPENAPI, "application/json")
-            .summary("The OpenAPI description of this API.")
-            .handler(openapi),
-        Route::text("description", &API_REFERENCE, "text/html")
-            .summary("The HTML reference of this API.")
-            .handler(docs),
+        Route::text(&OPENAPI, "application/json")
+            .raw(move |_, (), _| async move { Ok(Json(document()).into_response()) }),
+        Route::text(&API_REFERENCE, "text/html")
+            .open(move |_| async move { docs(&document()).into_response() }),
     ]
 }
 
-/// `GET /admin/v1/openapi.json`.
-async fn openapi(Extension(AllRoutes(routes)): Extension<AllRoutes>) -> Json<Value> {
-    Json(document(&routes()))
-}
-
-/// `GET /admin/docs`.
-async fn docs(
-    Extension(AllRoutes(routes)): Extension<AllRoutes>,
-) -> ([(HeaderName, &'static str); 2], Html<String>) {
-    let headers = [(CONTENT_SECURITY_POLICY, POLICY), (X_CONTENT_TYPE_OPTIONS, "nosniff")];
-    (headers, Html(page(&document(&routes()))))
+fn docs(document: &Value) -> ([(HeaderName, &'static str); 2], Html<String>) {
+    ([(CONTENT_SECURITY_POLICY, POLICY), (X_CONTENT_TYPE_OPTIONS, "nosniff")], Html(page(document)))
 }

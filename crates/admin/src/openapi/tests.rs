@@ -3,7 +3,7 @@ use std::path::Path;
 use super::*;
 
 fn document() -> Value {
-    super::document(&crate::router::routes())
+    crate::openapi_document()
 }
 
 #[test]
@@ -40,16 +40,16 @@ fn every_reference_leads_to_a_schema() {
 #[test]
 fn every_route_that_changes_something_takes_a_dry_run_and_a_reason() {
     let document = document();
-    // A write of records is dry-run by the request for its producer id. The other exempt routes only read.
-    let is_exempt = |path: &str| {
-        path.contains("/records/")
-            || ["/verify-link", "/compare", "/dependants"].iter().any(|it| path.ends_with(it))
-    };
-    for route in crate::router::routes().iter().filter(|it| it.method != "get" && !is_exempt(it.path)) {
-        let (request, _) = route.request.expect(route.path);
-        let fields = &document["components"]["schemas"][(request.name)()]["properties"];
+    // A write of records is dry-run by the request for its producer id.
+    for route in
+        crate::declarations().iter().filter(|it| it.action.is_some() && !it.path.contains("/records/"))
+    {
+        let body =
+            &document["paths"][route.path][route.method.name()]["requestBody"]["content"]["application/json"];
+        let schema = body["schema"]["$ref"].as_str().unwrap().strip_prefix('#').unwrap();
+        let fields = &document.pointer(schema).unwrap()["properties"];
         for field in ["dry_run", "reason"] {
-            assert!(fields.get(field).is_some(), "{} {} lacks {field}", route.method, route.path);
+            assert!(fields.get(field).is_some(), "{} {} lacks {field}", route.method.name(), route.path);
         }
     }
 }
@@ -69,9 +69,9 @@ fn documented_roles_are_those_that_authentication_requires() {
     assert!(document["paths"]["/admin/health"]["get"].get("security").is_none());
 }
 
-#[tokio::test]
-async fn the_page_shows_every_route_and_names_no_other_host() {
-    let (headers, Html(page)) = docs(Extension(AllRoutes(crate::router::routes))).await;
+#[test]
+fn the_page_shows_every_route_and_names_no_other_host() {
+    let (headers, Html(page)) = docs(&document());
     assert!(headers[0].1.starts_with("default-src 'none'; "));
     for path in document()["paths"].as_object().unwrap().keys() {
         assert!(page.contains(&format!("<code>{path}</code>")), "{path}");

@@ -14,7 +14,7 @@ use chronik_admin_types::v1::{AuditEntry, ChangedValue, Object, ranges};
 use chronik_history::{Note, Recorder};
 use parking_lot::Mutex;
 
-use crate::caller::{self, Principal};
+use crate::principal::Principal;
 
 /// How long repeated requests are merged into one entry.
 const MERGE_INTERVAL: Duration = Duration::from_mins(1);
@@ -100,25 +100,17 @@ impl AccessLog {
         Self { recorder, merged: Arc::default() }
     }
 
-    /// Begins the access of the running handler's caller.
-    pub(crate) fn begin(&self, action: &'static str, topic: &str, reason: Option<&str>) -> Access {
-        let caller = caller::current();
-        let (principal, host) = caller.map(|caller| (caller.principal, caller.host)).unzip();
-        self.begin_for(principal.as_ref(), host.unwrap_or_default(), action, topic, reason)
-    }
-
-    /// Begins an access before a handler runs.
-    pub(crate) fn begin_for(
+    /// Begins an access.
+    pub(crate) fn begin(
         &self,
-        principal: Option<&Principal>,
+        principal: &Principal,
         host: String,
         action: &'static str,
         topic: &str,
         reason: Option<&str>,
     ) -> Access {
         let shortened = |text: &str| text.chars().take(MAX_TEXT).collect();
-        let (key_id, key_name) =
-            principal.map(|key| (key.key_id.clone(), key.key_name.clone())).unwrap_or_default();
+        let (key_id, key_name) = (principal.key_id.clone(), principal.key_name.clone());
         let (topic, reason) = (shortened(topic), shortened(reason.unwrap_or_default()));
         let subject = Subject { key_id, key_name, host, action, topic, reason, result: "abandoned".into() };
         Access { log: self.clone(), subject, accessed: None }

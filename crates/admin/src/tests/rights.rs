@@ -1,13 +1,11 @@
 //! The right that each route needs, and the resources that it declares. The broker's tests send each route's example
 //! with each kind of key.
 
-use chronik_admin_types::v1::{Access, AclRule, Resource, Scope};
-
 use std::collections::BTreeMap;
 
-use crate::openapi::document;
-use crate::route::Route;
-use crate::router::routes;
+use chronik_admin_types::v1::{Access, AclRule, Declaration, Resource, Scope};
+
+use crate::{declarations, openapi_document};
 
 /// The role or right of each method and path. A change of a line changes what existing keys may do.
 const RIGHTS: &str = include_str!("rights.txt");
@@ -17,7 +15,7 @@ fn pinned_rights() -> BTreeMap<(String, &'static str), String> {
     lines.map(|words| ((words[1].to_lowercase(), words[2]), words[0].to_owned())).collect()
 }
 
-fn declared_right(route: &Route) -> String {
+fn declared_right(route: &Declaration) -> String {
     match route.access.right() {
         Some(right) => right.to_string(),
         None if route.access == Access::Open => "none".into(),
@@ -28,19 +26,27 @@ fn declared_right(route: &Route) -> String {
 #[test]
 fn every_route_declares_its_pinned_right() {
     let mut pinned = pinned_rights();
-    for route in routes() {
-        let right = pinned.remove(&(route.method.to_owned(), route.path));
-        assert_eq!(Some(declared_right(&route)), right, "{} {} in rights.txt", route.method, route.path);
+    for route in declarations() {
+        let right = pinned.remove(&(route.method.name().to_owned(), route.path));
+        assert_eq!(
+            Some(declared_right(&route)),
+            right,
+            "{} {} in rights.txt",
+            route.method.name(),
+            route.path
+        );
     }
     assert!(pinned.is_empty(), "these routes are gone: {pinned:?}");
 }
 
 #[test]
 fn declared_resources_agree_with_the_path_and_the_body() {
-    let document = document(&routes());
-    for Route { path, resources, request, tag, .. } in routes() {
+    let document = openapi_document();
+    for Declaration { path, method, resources, tag, .. } in declarations() {
         assert_eq!(resources.is_empty(), tag == "description", "{path}");
-        let fields = request.map(|(body, _)| &document["components"]["schemas"][(body.name)()]["properties"]);
+        let body = &document["paths"][path][method.name()]["requestBody"]["content"]["application/json"];
+        let schema = body["schema"]["$ref"].as_str().map(|it| document.pointer(&it[1..]).unwrap());
+        let fields = schema.map(|schema| &schema["properties"]);
         let in_body = |name: &str| fields.is_some_and(|fields| fields.get(name).is_some());
         let in_path = |name: &str| path.contains(&format!("{{{name}}}"));
         let scopes: Vec<_> = resources.iter().copied().map(Resource::scope).collect();
@@ -61,7 +67,7 @@ fn declared_resources_agree_with_the_path_and_the_body() {
 
 #[test]
 fn no_rule_admits_to_keys_or_links_or_leaves_names_unfiltered() {
-    for Route { path, resources, acl_rule, .. } in routes() {
+    for Declaration { path, resources, acl_rule, .. } in declarations() {
         if resources.iter().any(|it| matches!(it, Resource::Key(_) | Resource::Link(_))) {
             // These two omit the links, or only count them.
             assert!(
@@ -77,7 +83,7 @@ fn no_rule_admits_to_keys_or_links_or_leaves_names_unfiltered() {
 
 #[test]
 fn exactly_the_routes_for_records_need_a_right() {
-    for Route { path, access, .. } in routes() {
+    for Declaration { path, access, .. } in declarations() {
         assert_eq!(access.right().is_some(), path.contains("/records/"), "{path}");
     }
 }

@@ -1,11 +1,8 @@
 //! Maps the calls of all nodes, including this one, to the services that respond to them.
 
-use chronik_admin::Api;
-use chronik_cluster::calls::{Handlers, PeerError};
+use chronik_cluster::calls::Handlers;
 use chronik_cluster::read_index::ReadIndex;
-use futures::TryFutureExt;
 
-use super::admin::AdminRequest;
 use crate::Node;
 use chronik_backup::Archive;
 use chronik_links::Links;
@@ -23,8 +20,8 @@ use chronik_operations::changes::undo::Undo;
 use chronik_operations::placement::Placement;
 use chronik_operations::status::StatusService;
 
-/// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and `serve_admin` adds those
-/// of the admin API.
+/// Lets the services answer calls from other nodes. Proposals to the metadata are answered already, and the admin
+/// API adds its own.
 pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     chronik_cluster::demotion::serve_echo(handlers);
     handlers.serve(&node.context.read_index, ReadIndex::respond);
@@ -71,10 +68,4 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.maintenance, Maintenance::report_cleaned);
     handlers.serve(&node.maintenance, Maintenance::scrub_for_peer);
     handlers.serve(&node.maintenance, Maintenance::learn_from_peer);
-}
-
-/// Lets the admin API answer requests that other nodes pass on.
-pub(crate) fn serve_admin(api: &Api, handlers: &Handlers) {
-    handlers
-        .serve(api, |api, AdminRequest { head, body }| api.handle_peer(head, body).map_err(PeerError::other));
 }

@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
-use chronik_admin::is_issued;
 use chronik_config::NodeConfig;
 use chronik_metadata::AdminKey;
+use chronik_node::data::access::keys::{has_generated_form, is_issued};
 use chronik_util::blocking;
 use chronik_wal::disk::Disk;
 use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::StartError;
-use crate::api::has_generated_form;
 use chronik_node::base::context::Context;
 use chronik_node::base::last_lines::SECRET;
 use chronik_node::base::tasks::Task;

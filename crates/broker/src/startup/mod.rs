@@ -173,7 +173,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let (has_ports, tasks) = (host.network.is_none(), Tasks::default());
     let progress = Arc::new(Progress::new(&config, &*host.wal.disk));
     let readiness = progress.readiness.clone();
-    let admin_port = AdminPort::new(progress.clone(), readiness.clone(), tls.admin.clone());
+    let diagnosed = progress.clone();
+    let admin_port = AdminPort::new(move || diagnosed.starting_node(), readiness.clone(), tls.admin.clone());
     let (mut probes, mut admin_listeners, diagnosis) = (None, Ok(()), tasks.part());
     progress.begin(Stage::ReadingWal);
     if has_ports {
@@ -254,8 +255,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     node.ports.is_serving.store(true, Ordering::Release);
     tasks.spawn("advertised listeners", &node.context, announce_listeners);
     tasks.spawn("first API key", &(node.context.clone(), disk), admin_key::await_revocation);
-    let api = Api::new(Arc::new(node.clone()), node.history.recorder.clone());
-    peers::serve_admin(&api, &handlers);
+    let api = Api::new(node.0.clone());
+    api.serve_peers(&handlers);
     admin_port.open(api);
     info!(node = node.id(), cluster = %identity.cluster_id, "serving");
     let readiness = tasks.part();

@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::{FirstKey, StartingNode, StoredKey};
+use chronik_admin::StartingNode;
 use chronik_cluster::MetadataLog;
 use chronik_cluster::joining::JoiningNode;
 use chronik_cluster::wait_reasons::WaitReasons;
 use chronik_config::NodeConfig;
 use chronik_metadata::{AdminKey, BrokerId, MetadataImage};
 use chronik_node::base::readiness::Readiness;
+use chronik_node::data::access::keys::{FirstKey, has_generated_form};
 use chronik_raft::METADATA_GROUP;
 use chronik_raft::transport::hello::Announced;
 use chronik_status::views::starting::{NodeState, Stage, Start};
@@ -24,7 +25,6 @@ use parking_lot::Mutex;
 use super::admin_key::stored_admin_key;
 use super::member::configured_peers;
 use super::peer_states::peer_states;
-use crate::api::{first_key, has_generated_form, stored_key};
 
 /// The pause between two queries of the other nodes.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -130,28 +130,21 @@ impl Progress {
         );
         Some(nodes)
     }
-}
 
-impl StartingNode for Progress {
-    fn node_id(&self) -> i32 {
-        self.config.node_id
-    }
-
-    fn start(&self) -> Start {
-        let state = self.state.lock();
-        Start { stage: state.stage, nodes: state.nodes.clone(), wait_reasons: self.wait_reasons.current() }
-    }
-
-    fn key(&self, id: &str) -> Option<StoredKey> {
-        stored_key(&*self.image()?, id)
-    }
-
-    fn first_key(&self) -> FirstKey {
+    /// The state that the admin API reports, and the keys that it accepts for that.
+    pub(super) fn starting_node(&self) -> StartingNode {
         let image = self.image();
         let generated = image.as_deref().and_then(MetadataImage::admin_key).or(self.stored_key.as_ref());
         // Only the metadata shows whether such a key has been revoked.
         let configured =
             self.config.admin_api_key.as_ref().filter(|key| image.is_some() || !has_generated_form(key));
-        first_key(configured, generated)
+        let first_key = FirstKey::new(configured, generated);
+        let state = self.state.lock();
+        let start = Start {
+            stage: state.stage,
+            nodes: state.nodes.clone(),
+            wait_reasons: self.wait_reasons.current(),
+        };
+        StartingNode { node_id: self.config.node_id, start, image, first_key }
     }
 }

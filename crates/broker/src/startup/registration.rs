@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_config::{NodeConfig, settings};
+use chronik_node::data::access::keys::is_issued;
 use chronik_util::HostPort;
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
@@ -122,7 +123,7 @@ pub(super) async fn register(
             break;
         }
     }
-    if config.admin_api_key.as_ref().is_none_or(chronik_admin::is_issued) {
+    if config.admin_api_key.as_ref().is_none_or(is_issued) {
         let drawn = AdminKey::new(Uuid::new_v4().simple().to_string());
         if let Outcome::AdminKey { key } =
             propose_until_done(metadata, peers, Command::SetAdminKey { key: drawn }).await?

@@ -28,8 +28,8 @@ use chronik_cluster::read_index::ReadIndex;
 use chronik_cluster::voters::VoterSelector;
 use chronik_log::Retention;
 use chronik_metadata::{
-    BrokerId, MetadataImage, Replica, Topic, TopicDefaults, brokers_of, is_tiered, local_retention_bytes,
-    local_retention_ms,
+    BrokerId, Command, MetadataError, MetadataImage, Replica, Topic, TopicDefaults, brokers_of, is_tiered,
+    local_retention_bytes, local_retention_ms,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::liveness::{Leadership, Liveness};
@@ -79,6 +79,11 @@ impl Context {
     /// This node's broker id.
     pub fn id(&self) -> BrokerId {
         self.caller.me()
+    }
+
+    /// Returns the error that a command would get, by applying it to a copy of the metadata.
+    pub fn validate(&self, command: Command) -> Result<(), MetadataError> {
+        (*self.metadata.image()).clone().apply(command).map(drop)
     }
 
     /// Whether this node rejects the records of clients, because a standby of the cluster was promoted.

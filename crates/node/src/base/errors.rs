@@ -1,4 +1,4 @@
-//! The errors of the services. `api/problem` maps a [`ServiceError`] to an HTTP response. Requests that only
+//! The errors of the services. `admin/problem` maps a [`ServiceError`] to an HTTP response. Requests that only
 //! Kafka clients send fail with a [`Failure`], which has Kafka's error code.
 //!
 //! Must never: reject a request without the reason, or know an HTTP status.

@@ -16,10 +16,12 @@ use chronik_metadata::{
 use chronik_util::nearest;
 use tokio::time::Instant;
 
-use super::policy;
 use chronik_history::Consequences;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{ErrorKind, ServiceError, TIMEOUT, invalid};
+
+use super::policy;
+use super::topic_changes::TopicChanges;
 
 type Values = BTreeMap<String, String>;
 /// New values by name; `None` removes one.
@@ -49,7 +51,7 @@ pub fn list(context: &Context) -> LiveSettings {
 }
 
 /// Translates changes into those of Kafka's dynamic broker settings that have the same effect on topics.
-pub fn topic_defaults_of(context: &Context, changes: &[ChangedValue]) -> Changes {
+fn topic_defaults_of(context: &Context, changes: &[ChangedValue]) -> Changes {
     let image = context.metadata.image();
     let translate = |ChangedValue { name, new, .. }: &ChangedValue| {
         let Some((_, kafka)) = TOPIC_DEFAULTS.iter().find(|(ours, _)| ours == name) else {
@@ -59,6 +61,21 @@ pub fn topic_defaults_of(context: &Context, changes: &[ChangedValue]) -> Changes
         (!is_overridden).then(|| ((*kafka).to_owned(), new.clone()))
     };
     changes.iter().filter_map(translate).collect()
+}
+
+/// Like [`alter`]; a dry run also reports the effect on the topics.
+pub async fn alter_with_effect(
+    context: &Context,
+    topics: &TopicChanges,
+    request: AlterSettingsRequest,
+    consequences: &Consequences,
+) -> Result<SettingsReport, ServiceError> {
+    let mut report = alter(context, request, consequences).await?;
+    if report.dry_run {
+        report.effect =
+            topics.effect_of_defaults(report.node_id, topic_defaults_of(context, &report.changes)).await;
+    }
+    Ok(report)
 }
 
 /// Changes values, and waits until this node has applied them.

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use chronik_admin::Observe;
 use chronik_admin_types::v1::{Finding, HealthReport, Severity};
 use chronik_broker::Node;
 use chronik_status::views;
 use tokio::time::{Instant, sleep};
 
 use super::session::Session;
+use crate::commands::Queries;
 
 /// For how long the cluster has to say so without a break: its report may be some seconds old.
 const STEADILY: Duration = Duration::from_secs(10);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterSettingsRequest, AlterTopicRequest};
 use chronik_metadata::READ_REPLICA_RACKS;
 use chronik_status::ClusterSnapshot;
@@ -14,7 +13,7 @@ use tokio::time::{sleep, timeout};
 use super::operator::PARTITIONS;
 use super::producer::prove_writable;
 use super::session::Session;
-use crate::commands::Commands;
+use crate::commands::{Commands, Queries};
 
 const SECOND: Duration = Duration::from_secs(1);
 

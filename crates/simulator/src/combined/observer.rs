@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin::Observe;
 use chronik_broker::Node;
 use chronik_node::base::metrics::MetricsSnapshot;
 use futures::future::join_all;

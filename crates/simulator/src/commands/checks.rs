@@ -1,14 +1,13 @@
-//! The longer checks of the [table](super::table). They call the admin API directly, with previews and queries.
+//! The longer checks of the [table](super::table). They call the services directly, with previews and queries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin::{QuotaStore, Steering, TopicAdmin};
 use chronik_admin_types::ErrorCode::NothingDeleted;
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
     DiscardCause, DiscardFilter, ErasureState, GroupPause, LeadershipMove, OffsetChange, OffsetsReport,
     PromoteLinkedRequest, PromotionReport, QuotaEntity, RedeliverLettersRequest, RedeliverOffsetsRequest,
-    RedeliverRequest, ResetOffsetsRequest, TopicErasures, UndeleteTopicRequest, UpdateLinkRequest,
+    RedeliverRequest, ResetOffsetsRequest, Role, TopicErasures, UndeleteTopicRequest, UpdateLinkRequest,
 };
 use chronik_broker::Node;
 use chronik_kafka::Backend;
@@ -16,7 +15,11 @@ use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
 use chronik_node::base::caller::Caller;
 
-use super::Verdict;
+use super::{Queries, Verdict};
+
+fn admin() -> Caller {
+    Caller::unbound(Role::Admin)
+}
 
 /// A list may be stored in another order, and an empty one not at all.
 pub fn has_settings(stored: &BTreeMap<String, String>, changes: &BTreeMap<String, Option<String>>) -> bool {
@@ -27,7 +30,7 @@ pub fn has_settings(stored: &BTreeMap<String, String>, changes: &BTreeMap<String
 }
 
 pub fn has_quota(node: &Node, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> bool {
-    let stored = node.known_quotas().into_iter().find(|it| it.entity == *entity);
+    let stored = node.access.list_quotas().into_iter().find(|it| it.entity == *entity);
     let stored = stored.map(|it| it.limits).unwrap_or_default();
     limits.iter().all(|(name, limit)| stored.get(name) == limit.as_ref())
 }
@@ -35,7 +38,7 @@ pub fn has_quota(node: &Node, entity: &QuotaEntity, limits: &BTreeMap<String, Op
 /// Whether a topic has no further records to undelete.
 pub async fn has_all_records(node: &Node, topic: &str) -> Verdict {
     let preview = UndeleteTopicRequest { records: true, dry_run: true, ..UndeleteTopicRequest::default() };
-    match node.undelete_topic(topic.to_owned(), preview).await {
+    match node.topic_changes.undelete_topic(topic.to_owned(), preview, &admin()).await {
         Ok(_) => Some(false),
         Err(problem) => (problem.code == NothingDeleted).then_some(true),
     }
@@ -69,7 +72,7 @@ pub fn resets_all(request: &ResetOffsetsRequest, response: &OffsetsReport) -> bo
 }
 
 pub async fn has_pause(node: &Node, response: &GroupPause) -> Verdict {
-    let stored = node.group_pause(response.group.clone()).await.ok()?;
+    let stored = node.consumer_groups.paused(&response.group, &admin()).await.ok()?;
     Some((stored.all, &stored.partitions) == (response.all, &response.partitions))
 }
 
@@ -89,14 +92,22 @@ pub async fn lists_skipped(node: &Node, response: &OffsetsReport) -> Verdict {
 pub async fn has_redelivered(node: &Node, group: &str, request: &RedeliverRequest) -> Verdict {
     let mut preview = request.clone();
     preview.dry_run = true;
-    Some(node.redeliver(group.to_owned(), preview).await.ok()?.partitions.iter().all(|it| it.records == 0))
+    Some(
+        node.consumer_groups
+            .redeliver(group.to_owned(), preview, &admin())
+            .await
+            .ok()?
+            .partitions
+            .iter()
+            .all(|it| it.records == 0),
+    )
 }
 
 /// The same for a list of offsets.
 pub async fn has_redelivered_offsets(node: &Node, group: &str, request: &RedeliverOffsetsRequest) -> Verdict {
     let mut preview = request.clone();
     preview.dry_run = true;
-    Some(node.redeliver_offsets(group.to_owned(), preview).await.ok()?.records == 0)
+    Some(node.consumer_groups.redeliver_offsets(group.to_owned(), preview, &admin()).await.ok()?.records == 0)
 }
 
 /// The same for the dead letters before `end`.
@@ -109,7 +120,15 @@ pub async fn has_redelivered_letters(
 ) -> Verdict {
     let mut preview = request.clone();
     (preview.dry_run, preview.end_offset) = (true, Some(end));
-    Some(node.redeliver_letters(group.to_owned(), preview, by.clone()).await.ok()?.letters.redelivered == 0)
+    Some(
+        node.consumer_groups
+            .redeliver_letters(&node.record_access, group, &preview, by)
+            .await
+            .ok()?
+            .letters
+            .redelivered
+            == 0,
+    )
 }
 
 pub fn has_bootstrap(link: &Link, request: &UpdateLinkRequest) -> bool {

@@ -1,6 +1,6 @@
 //! The rule for every command of an operator: **exit code 0 means that the result is complete**.
 //!
-//! Clients reach a node's admin API only through [`Commands`] and [`Queries`]. The [`table`] declares each command with
+//! Clients reach a node's services only through [`Commands`] and [`Queries`]. The [`table`] declares each command with
 //! the responses for which `chronikctl` exits with 0, and with a check of its result. [`run`] applies the rule to it.
 //! A check sees the cluster at the time of the response. The workloads compare the records with their models later.
 
@@ -13,7 +13,6 @@ use std::fmt::Debug;
 
 use chronik_admin_types::Problem;
 use chronik_broker::Node;
-use chronik_kafka::Backend;
 
 use crate::system;
 pub use table::{Commands, Queries};
@@ -100,7 +99,7 @@ async fn run<T: Clone + Debug, V: Future<Output = Verdict>, C: Future<Output = b
 }
 
 async fn catch_up(node: &Node) -> bool {
-    node.confirm_metadata().await
+    node.context.read_index.clone().confirm().await
 }
 
 /// The commands that have broken the rule so far, in whole sentences.
@@ -146,22 +145,28 @@ mod tests {
         assert!(breaks_rule(true, Some(false)));
     }
 
-    /// Without the admin API's traits, a call of a command that the table lacks does not compile.
     #[test]
     fn no_client_bypasses_the_table() {
-        /// `Neighbours` serves the admin run, which compares each HTTP response with that of a healthy cluster.
-        const ALLOWED: [&str; 4] = ["MetricsSnapshot", "Neighbours", "Observe", "Caller"];
+        const SERVICES: [&str; 9] = [
+            "access",
+            "archive",
+            "consumer_groups",
+            "links",
+            "placement",
+            "record_access",
+            "topic_changes",
+            "transactions",
+            "undo",
+        ];
         let mut paths = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("src")];
         while let Some(path) = paths.pop() {
             if !path.is_dir() {
-                for rest in std::fs::read_to_string(&path).unwrap().split("chronik_admin::").skip(1) {
-                    let items = match rest.strip_prefix('{') {
-                        Some(list) => list.split('}').next(),
-                        None => rest.split(|it: char| !it.is_alphanumeric()).next(),
-                    };
-                    for item in items.unwrap().split(',').map(str::trim) {
-                        assert!(ALLOWED.contains(&item), "{path:?} uses {item}; see commands/table.rs");
-                    }
+                let code: String = std::fs::read_to_string(&path).unwrap().split_whitespace().collect();
+                let calls = SERVICES.map(|service| format!("node.{service}."));
+                for used in
+                    calls.iter().map(String::as_str).chain(["chronik_operations::", "chronik_maintenance::"])
+                {
+                    assert!(!code.contains(used), "{path:?} uses {used}; see commands/table.rs");
                 }
             } else if !path.ends_with("commands") {
                 paths.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));

@@ -8,13 +8,15 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use axum::body::Bytes;
+use chronik_acl::Authorizer;
 use chronik_acl::Operation;
 use chronik_admin_types::v1::{Delta, GroupSummary, HealthReport, PartitionView, Snapshot};
+use chronik_node::base::acl_view::AclView;
 use chronik_status::{ClusterSnapshot, views};
 
 use super::stream::message;
-use crate::AdminBackend;
-use crate::bound::{AclView, groups};
+
+use crate::bound::groups;
 
 /// Everything that an unbound dashboard shows, and the snapshot that it was made from.
 pub(super) struct State {
@@ -86,11 +88,11 @@ impl BoundDashboard {
     /// The next message: the visible changes or, without `changes`, the visible state.
     pub(super) fn next(
         &mut self,
-        backend: &dyn AdminBackend,
+        acls: Option<Arc<Authorizer>>,
         state: &State,
         changes: Option<&Changes>,
     ) -> Bytes {
-        let has_new_acls = self.view.renew(backend.acl_authorizer());
+        let has_new_acls = self.view.renew(acls);
         let health = health(&self.view, &state.shown.health, &state.cluster, &state.shown.partitions);
         match changes.filter(|_| !has_new_acls) {
             Some(changes) => self.delta(changes, health),

@@ -10,9 +10,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
-use axum::body::Bytes;
-use axum::http::Uri;
+use axum::body::{Body, Bytes};
 use axum::response::Response;
 use chronik_admin_types::v1::{GroupList, Snapshot, WATCH};
 use futures::FutureExt;
@@ -21,16 +19,17 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, broadcast};
 use tokio::time::{Instant, sleep_until};
 
-use super::bound_dashboard::{BoundDashboard, Changes, State};
-use super::handlers::running;
-use super::query::Query;
-use super::stream::{Endless, MAX_STREAMS, Sink, message, open, place};
-use crate::AdminBackend;
-use crate::api_error::ApiError;
-use crate::route::{Backend, Route, STALE};
 use chronik_status::delta::delta;
 use chronik_status::{Board, views};
 use chronik_util::blocking;
+
+use super::bound_dashboard::{BoundDashboard, Changes, State};
+use super::handlers::running;
+use super::query::Query;
+use super::stream::{MAX_STREAMS, Sink, message, open};
+use crate::api_error::ApiError;
+use crate::call::{Call, Server};
+use crate::route::Route;
 
 /// Shortest time between two looks at the cluster.
 const PERIOD: Duration = Duration::from_secs(1);
@@ -82,41 +81,31 @@ struct SharedState {
 }
 
 pub(super) fn routes() -> Vec<Route> {
-    vec![
-        Route::events("cluster", &WATCH)
-            .summary("Stream the full state once (event snapshot), then changes every second or, with many partitions, at least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a Past), and so is the preceding day in steps of five minutes (event day, a Past).")
-            .query(&[STALE]).handler(watch),
-    ]
+    vec![Route::events(&WATCH).raw(watch)]
 }
 
 /// `GET /admin/v1/watch`.
-async fn watch(
-    backend: Backend,
-    Extension(dashboards): Extension<Arc<Dashboards>>,
-    endless: Option<Extension<Endless>>,
-    uri: Uri,
-) -> Result<Response, ApiError> {
-    Query::of(&uri, &["consistency"])?;
-    let place = place(&dashboards.places)?;
-    let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
-    let seen = dashboards.subscribe(&backend.0);
-    let bound = crate::ambient::view().map(|view| Arc::new(Mutex::new(BoundDashboard::new(view))));
-    tokio::spawn(show(seen, past(backend.0.clone()), Dashboard { backend: backend.0, bound, sink }));
+async fn watch(call: Call, (): (), _: Body) -> Result<Response, ApiError> {
+    Query::declared(&call)?;
+    let (response, sink) = open(&call, &call.dashboards.places)?;
+    let Call { server, caller, .. } = call;
+    let seen = server.dashboards.subscribe(&server);
+    let bound = caller.view.map(|view| Arc::new(Mutex::new(BoundDashboard::new(view))));
+    tokio::spawn(show(seen, past(server.clone()), Dashboard { server, bound, sink }));
     Ok(response)
 }
 
 impl Dashboards {
     /// Adds a dashboard. The first one starts the task that looks at the cluster; the task ends after the last one
     /// has left.
-    fn subscribe(self: &Arc<Self>, backend: &Arc<dyn AdminBackend>) -> SharedState {
+    fn subscribe(&self, server: &Arc<Server>) -> SharedState {
         let mut shown = self.shown.lock();
         let Shown { state, looks } = shown.get_or_insert_with(|| {
-            let (task, dashboards) =
-                (tokio::spawn(keep_looking(self.clone(), backend.clone())), self.clone());
+            let (task, server) = (tokio::spawn(keep_looking(server.clone())), server.clone());
             tokio::spawn(async move {
                 // After a panic the streams end, and the dashboards connect again.
                 if task.await.is_err() {
-                    *dashboards.shown.lock() = None;
+                    *server.dashboards.shown.lock() = None;
                 }
             });
             Shown { state: None, looks: broadcast::Sender::new(BEHIND) }
@@ -149,7 +138,7 @@ fn pause(processor_time: Duration) -> Duration {
     processor_time.saturating_mul(SHARE).clamp(PERIOD, LONGEST)
 }
 
-async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend>) {
+async fn keep_looking(server: Arc<Server>) {
     let mut before: Option<Arc<State>> = None;
     let board = Arc::new(Mutex::new(Board::default()));
     let mut groups = GroupList::default();
@@ -157,16 +146,16 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
     let mut groups_due = next;
     loop {
         sleep_until(next).await;
-        if dashboards.is_over() {
+        if server.dashboards.is_over() {
             return;
         }
         let begun = Instant::now();
         next = begun + PERIOD;
         if begun >= groups_due {
             groups_due = begun + GROUPS_PERIOD;
-            groups = backend.list_groups().await.unwrap_or(groups);
+            groups = server.consumer_groups.list_groups().await;
         }
-        let Some((state, looking)) = dashboard_state(&backend, groups.clone(), board.clone()).await else {
+        let Some((state, looking)) = dashboard_state(&server, groups.clone(), board.clone()).await else {
             continue;
         };
         let state = Arc::new(state);
@@ -177,22 +166,23 @@ async fn keep_looking(dashboards: Arc<Dashboards>, backend: Arc<dyn AdminBackend
             (message("delta", None, &changes), Arc::new(Changes::new(changes)))
         });
         let Some(((delta, changes), writing)) = written.await else { continue };
-        dashboards.show(Look { state, delta, changes });
+        server.dashboards.show(Look { state, delta, changes });
         next = begun + pause(looking + writing);
     }
 }
 
 /// Returns everything that a dashboard shows, and the CPU time that this took.
 async fn dashboard_state(
-    backend: &Arc<dyn AdminBackend>,
+    server: &Arc<Server>,
     groups: GroupList,
     board: Arc<Mutex<Board>>,
 ) -> Option<(State, Duration)> {
-    let (snapshot, operations) = tokio::join!(backend.cluster_snapshot(), backend.operations());
+    let (snapshot, operations) =
+        tokio::join!(server.status.snapshot_for_operator(), server.placement.operations());
     let snapshot = snapshot.ok()?;
-    let operations = operations.map(|all| all.operations).unwrap_or_default();
+    let operations = operations.operations;
     let collection_time = snapshot.processor_time;
-    let backend = backend.clone();
+    let server = server.clone();
     let composed = blocking::compute(move || {
         let (nodes, partitions) = (views::nodes(&snapshot), board.lock().show(&snapshot));
         let health = views::health(&snapshot, &nodes, &partitions, running(&operations));
@@ -202,7 +192,7 @@ async fn dashboard_state(
             node_id: snapshot.me,
             cluster_id: snapshot.image.cluster_id().map(str::to_owned),
             leader_id: snapshot.leader,
-            health: backend.remember(health, &snapshot),
+            health: server.status.remember_health(health, &snapshot),
             nodes,
             partitions,
             metadata_raft: views::metadata_raft(&snapshot),
@@ -216,8 +206,8 @@ async fn dashboard_state(
 }
 
 /// The last hour and the last day, serialised.
-async fn past(backend: Arc<dyn AdminBackend>) -> Bytes {
-    let history = backend.past().await;
+async fn past(server: Arc<Server>) -> Bytes {
+    let history = server.status.recall_past().await;
     let hour = message("past", None, &history.hour);
     if history.day.nodes.is_empty() {
         return hour;
@@ -268,7 +258,7 @@ async fn show(mut seen: SharedState, past: impl Future<Output = Bytes>, dashboar
 
 /// The stream of one caller.
 struct Dashboard {
-    backend: Arc<dyn AdminBackend>,
+    server: Arc<Server>,
     /// `None` if the caller sees the whole cluster.
     bound: Option<Arc<Mutex<BoundDashboard>>>,
     sink: Sink,
@@ -276,9 +266,9 @@ struct Dashboard {
 
 impl Dashboard {
     async fn put_everything(&self, state: Arc<State>) -> bool {
-        let (backend, bound) = (self.backend.clone(), self.bound.clone());
+        let (server, bound) = (self.server.clone(), self.bound.clone());
         self.put(move || match bound {
-            Some(bound) => bound.lock().next(&*backend, &state, None),
+            Some(bound) => bound.lock().next(server.access.acl_authorizer(), &state, None),
             None => message("snapshot", None, &state.shown),
         })
         .await
@@ -286,8 +276,8 @@ impl Dashboard {
 
     async fn put_changes(&self, Look { state, delta, changes }: Look) -> bool {
         let Some(bound) = self.bound.clone() else { return self.sink.put(delta).await };
-        let backend = self.backend.clone();
-        self.put(move || bound.lock().next(&*backend, &state, Some(&changes))).await
+        let server = self.server.clone();
+        self.put(move || bound.lock().next(server.access.acl_authorizer(), &state, Some(&changes))).await
     }
 
     async fn put(&self, write: impl FnOnce() -> Bytes + Send + 'static) -> bool {

@@ -3,29 +3,28 @@
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
-use axum::extract::Path;
-use axum::http::{HeaderMap, StatusCode, Uri};
+use axum::body::Body;
+use axum::http::StatusCode;
 use axum::response::Response;
-use axum::{Extension, Json};
 use chronik_admin_types::v1::{
-    AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, Role, STREAM_EVENTS, TIMELINE, TimelinePage,
+    AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, STREAM_EVENTS, TIMELINE, TimelinePage,
     event_subkind,
 };
 use chronik_history::timeline::{may_concern, timeline};
 use chronik_history::{Entry, Page, Wanted};
+use chronik_node::base::acl_view::AclView;
 use chronik_util::now_ms;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 
-use super::dashboard::Dashboards;
 use super::query::Query;
-use super::stream::{Endless, Sink, message, open, place, sign_of_life};
-use crate::AdminBackend;
+use super::stream::{Sink, message, open, sign_of_life};
 use crate::api_error::ApiError;
-use crate::bound::{AclView, history};
-use crate::caller;
-use crate::route::{Backend, LIMIT, Route, STALE};
+use crate::bound::history;
+use crate::call::{Call, Server};
+use crate::parameters::Name;
+use crate::route::Route;
 
 /// Events in a response if the request names no limit.
 const USUAL_LIMIT: usize = 1000;
@@ -36,37 +35,18 @@ const MOST_MOMENTS: usize = 10_000;
 /// How far back a timeline goes if the request does not say, in milliseconds: a week.
 const USUAL_PAST_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 
-const UNTIL: (&str, &str) = ("until_ms", "latest time; next_until_ms continues a truncated response");
-
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::events("cluster", &STREAM_EVENTS)
-            .summary("Stream events as they occur (event event); resync is sent first if events are missing.")
-            .query(&[STALE])
-            .headers(&[("Last-Event-ID", "resume after this event id or journal position; default: from now on")]).handler(events),
-        Route::read("cluster", &LIST_EVENTS)
-            .summary("List cluster events, oldest first.")
-            .query(&[
-                STALE,
-                LIMIT,
-                ("since_ms", "earliest time, in milliseconds since the Unix epoch"),
-                UNTIL,
-                ("kind", "only events of this EventKind, or of finding, member_evicted, offsets_expired, unread_deleted or records_skipped"),
-                ("object", "a substring of the object's name"),
-            ]).handler(journal),
-        Route::read("cluster", &TIMELINE)
-            .summary("Timeline of an object (orders, orders-3, node 2, group billing), with each entry under its cause.")
-            .query(&[
-                STALE,
-                ("since_ms", "earliest time, in milliseconds since the Unix epoch; default: a week before until_ms"),
-                UNTIL,
-            ]).handler(why),
+        Route::events(&STREAM_EVENTS).raw(events),
+        Route::read(&LIST_EVENTS, journal),
+        Route::read(&TIMELINE, why),
     ]
 }
 
 /// `GET /admin/v1/journal?since_ms=&limit=&kind=&object=`: the newest matching events; `object` is a part of a name.
-async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError> {
-    let query = Query::of(&uri, &["consistency", "since_ms", "until_ms", "limit", "kind", "object"])?;
+async fn journal(call: Call, (): ()) -> Result<EventPage, ApiError> {
+    let query =
+        Query::of(&call.head.uri, &["consistency", "since_ms", "until_ms", "limit", "kind", "object"])?;
     let since_ms: Option<i64> = query.number("since_ms")?;
     let limit = query.limit(USUAL_LIMIT)?;
     let until_ms = query.number("until_ms")?;
@@ -80,14 +60,14 @@ async fn journal(backend: Backend, uri: Uri) -> Result<Json<EventPage>, ApiError
                 && object.as_ref().is_none_or(|part| event.concerns(part))
         })
     };
-    let reader = Reader::current();
+    let reader = Reader::of(&call);
     let fits = reader.clone().selecting(fits);
     let mut recalled =
-        backend.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
+        call.history.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
     let truncation = recalled.keep_newest(limit);
     let events = recalled.entries.into_iter().filter_map(|entry| reader.event(entry)).collect();
     let position = recalled.end.map(|end| (end - 1).to_string());
-    Ok(Json(EventPage { events, position, unavailable: !recalled.is_current, truncation }))
+    Ok(EventPage { events, position, unavailable: !recalled.is_current, truncation })
 }
 
 /// What the caller may see of the history.
@@ -99,9 +79,8 @@ struct Reader {
 }
 
 impl Reader {
-    fn current() -> Self {
-        let is_admin = caller::current().is_none_or(|caller| caller.principal.role == Role::Admin);
-        Self { is_admin, view: crate::ambient::view() }
+    fn of(call: &Call) -> Self {
+        Self { is_admin: call.caller.is_admin(), view: call.caller.view.clone() }
     }
 
     /// Applies a condition to the visible part of each entry.
@@ -142,18 +121,19 @@ fn kind_named(name: &str) -> Result<EventKind, ApiError> {
 
 /// `GET /admin/v1/why/{object}?since_ms=`: everything that concerns an object, such as `orders`, `orders-3`,
 /// `node 2`, `group billing`.
-async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<Json<TimelinePage>, ApiError> {
-    let query = Query::of(&uri, &["consistency", "since_ms", "until_ms"])?;
+async fn why(call: Call, Name(object): Name) -> Result<TimelinePage, ApiError> {
+    let query = Query::declared(&call)?;
     let until_ms = query.number("until_ms")?;
     let since_ms = Some(
         query
             .number("since_ms")?
             .unwrap_or_else(|| until_ms.unwrap_or(i64::MAX).min(now_ms()).saturating_sub(USUAL_PAST_MS)),
     );
-    history::require_object(&object)?;
-    let (about, reader) = (object.clone(), Reader::current());
+    history::require_object(&call.caller, &object)?;
+    let (about, reader) = (object.clone(), Reader::of(&call));
     let fits = Box::new(reader.clone().selecting(move |entry| may_concern(&about, entry)));
-    let mut recalled = backend.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
+    let mut recalled =
+        call.history.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
     let truncation = recalled.keep_newest(MOST_MOMENTS);
     let entries: Vec<_> = recalled.entries.into_iter().filter_map(|entry| reader.entry(entry)).collect();
     let mut history =
@@ -163,25 +143,18 @@ async fn why(backend: Backend, Path(object): Path<String>, uri: Uri) -> Result<J
             (moment.by, moment.reason) = (None, None);
         }
     }
-    Ok(Json(history))
+    Ok(history)
 }
 
 /// `GET /admin/v1/events`: the events after `Last-Event-ID`, or new events only without that header. If events are
 /// missing in between, or the id is unknown, the stream starts with `resync` and then sends the newest known events.
-async fn events(
-    backend: Backend,
-    Extension(dashboards): Extension<Arc<Dashboards>>,
-    endless: Option<Extension<Endless>>,
-    headers: HeaderMap,
-    uri: Uri,
-) -> Result<Response, ApiError> {
-    Query::of(&uri, &["consistency"])?;
-    let last = headers.get("last-event-id").and_then(|id| id.to_str().ok());
-    // An id that is not an offset comes from an older version, or from a client that wants all known events.
+async fn events(call: Call, (): (), _: Body) -> Result<Response, ApiError> {
+    Query::declared(&call)?;
+    let last = call.head.headers.get("last-event-id").and_then(|id| id.to_str().ok());
+    // An id that is not an offset comes from a client that wants all known events.
     let from = last.map(|id| id.parse::<i64>().map_or(-1, |offset| offset.saturating_add(1)));
-    let place = place(&dashboards.places)?;
-    let (response, sink) = open(&backend.0, place, &endless.map(|Extension(flag)| flag).unwrap_or_default());
-    tokio::spawn(stream_events(backend.0, from, Reader::current(), sink));
+    let (response, sink) = open(&call, &call.dashboards.places)?;
+    tokio::spawn(stream_events(call.server.clone(), from, Reader::of(&call), sink));
     Ok(response)
 }
 
@@ -208,21 +181,16 @@ impl NewestIds {
     }
 }
 
-async fn stream_events(
-    backend: Arc<dyn AdminBackend>,
-    mut from: Option<i64>,
-    mut reader: Reader,
-    sink: Sink,
-) {
+async fn stream_events(server: Arc<Server>, mut from: Option<i64>, mut reader: Reader, sink: Sink) {
     let mut sent = NewestIds::default();
     loop {
         let page = tokio::select! {
-            page = backend.follow(from) => page,
+            page = server.history.follow(from) => page,
             () = sink.closed() => return,
         };
         from = Some(page.next);
         if let Some(view) = &mut reader.view {
-            view.renew(backend.acl_authorizer());
+            view.renew(server.access.acl_authorizer());
         }
         if !put(page, &reader, &mut sent, &sink).await {
             return;

@@ -6,14 +6,12 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::Path;
 use axum::http::header::{ETAG, IF_NONE_MATCH};
-use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::ErrorCode::{
-    self, Internal, Leaderless, NoNodes, UnknownGroup, UnknownNode, UnknownPartition, UnknownRack,
-    UnknownTopic,
+    self, Leaderless, NoNodes, UnknownGroup, UnknownNode, UnknownPartition, UnknownRack, UnknownTopic,
 };
 use chronik_admin_types::v1::{
     BACKUP_STATUS, BackupStatus, CAN_STOP_NODE, CAN_STOP_NODES, CanStop, CanStopNodes, DESCRIBE_NODE,
@@ -23,51 +21,50 @@ use chronik_admin_types::v1::{
     TopicConfigs, TopicDefinition, TopicDetail, Topics, partition_named,
 };
 use chronik_admin_types::{OperationView, Problem};
+use chronik_node::base::caller::Caller;
 use chronik_util::nearest;
+
+use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
+use chronik_status::{ClusterSnapshot, disk_forecast, views};
 
 use super::bound_dashboard;
 use super::query::{Query, bad, check_consistency, cursor_of};
 use crate::api_error::ApiError;
 use crate::bound::{self, HIDDEN_NAME};
-use crate::route::{Backend, CURSOR, LIMIT, Route, STALE};
-use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
-use chronik_status::{ClusterSnapshot, disk_forecast, views};
-
-/// The parameter that all these requests have.
-const CONSISTENCY: &str = "consistency";
-const MATCH: (&str, &str) =
-    ("match", "a pattern of topic or partition names, in which * is any text; may be repeated");
+use crate::call::Call;
+use crate::parameters::{Name, Names};
+use crate::route::Route;
 
 /// Returns the snapshot of the cluster, if it is consistent enough for the request.
-async fn look(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
-    let snapshot = backend.cluster_snapshot().await?;
+async fn look(call: &Call, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
+    let snapshot = call.status.snapshot_for_operator().await?;
     check_consistency(query, &snapshot)?;
     Ok(snapshot)
 }
 
 /// Like [`look`], but waits once for the reports of new leaders. Without these, their followers appear to lag.
-async fn look_at_followers(backend: &Backend, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
-    let snapshot = look(backend, query).await?;
+async fn look_at_followers(call: &Call, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
+    let snapshot = look(call, query).await?;
     if !snapshot.has_outdated_reports() {
         return Ok(snapshot);
     }
     tokio::time::sleep(ClusterSnapshot::MAX_REPORT_AGE).await;
-    look(backend, query).await
+    look(call, query).await
 }
 
 /// The partitions that the caller may see.
-fn visible_partitions(snapshot: &ClusterSnapshot) -> Vec<PartitionView> {
+fn visible_partitions(caller: &Caller, snapshot: &ClusterSnapshot) -> Vec<PartitionView> {
     let mut partitions = views::partitions(snapshot);
-    partitions.retain(|partition| bound::sees_topic(&partition.topic));
+    partitions.retain(|partition| caller.sees_topic(&partition.topic));
     partitions
 }
 
-fn sees_raft_group(name: &str) -> bool {
-    name == views::METADATA_NAME || bound::is_allowed(|view| view.sees_partition(name))
+fn sees_raft_group(caller: &Caller, name: &str) -> bool {
+    name == views::METADATA_NAME || caller.is_allowed(|view| view.sees_partition(name))
 }
 
-fn sees_settings(topic: &str) -> bool {
-    bound::is_allowed(|view| view.may(Operation::DescribeConfigs, ResourceType::Topic, topic))
+fn sees_settings(caller: &Caller, topic: &str) -> bool {
+    caller.is_allowed(|view| view.may(Operation::DescribeConfigs, ResourceType::Topic, topic))
 }
 
 /// Returns the running operation, if there is one.
@@ -77,133 +74,73 @@ pub(super) fn running(operations: &[OperationView]) -> Option<&OperationView> {
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::read("cluster", &HEALTH_REPORT)
-            .summary("Cluster health, with findings and remedies.")
-            .query(&[STALE])
-            .handler(health),
-        Route::read("nodes", &LIST_NODES).summary("List nodes.").query(&[STALE]).handler(nodes),
-        Route::read("nodes", &DESCRIBE_NODE).summary("Describe a node.").query(&[STALE]).handler(node),
-        Route::read("nodes", &CAN_STOP_NODE)
-            .summary("Whether this node can be stopped now without interrupting clients, and if not, why.")
-            .query(&[STALE])
-            .handler(can_stop),
-        Route::read("nodes", &CAN_STOP_NODES)
-            .summary(
-                "Whether several nodes, or a rack, can be stopped together, and what would stop otherwise.",
-            )
-            .query(&[
-                STALE,
-                ("nodes", "node ids; comma-separated"),
-                ("rack", "all nodes of this rack; may be repeated"),
-            ])
-            .handler(can_stop_nodes),
-        Route::read("cluster", &FAULT_TOLERANCE)
-            .summary("How many nodes and racks the cluster can lose now, and what limits that.")
-            .query(&[STALE])
-            .handler(fault_tolerance),
-        Route::read("topics", &LIST_TOPICS)
-            .summary("List topics.")
-            .query(&[STALE, ("internal", "true: include internal topics")])
-            .handler(topics),
-        Route::read("topics", &TOPIC_CONFIGS)
-            .summary("List the partition count, replication factor and overridden settings of all topics.")
-            .query(&[STALE])
-            .handler(topic_configs),
-        Route::read("consumer groups", &GROUP_CONFIGS)
-            .summary("List the settings that groups have set.")
-            .query(&[STALE])
-            .handler(group_configs),
-        Route::read("topics", &DESCRIBE_TOPIC).summary("Describe a topic.").query(&[STALE]).handler(topic),
-        Route::read("partitions", &LIST_PARTITIONS)
-            .summary("List partitions, with filtering, sorting and paging.")
-            .query(&[
-                STALE,
-                ("topic", "filter by topic"),
-                MATCH,
-                ("node", "only partitions with a replica on this node"),
-                ("leader", "only partitions led by this node"),
-                ("state", "filter by state; comma-separated"),
-                ("sort", "name, lag, bytes or rate; a leading - reverses the order"),
-                LIMIT,
-                CURSOR,
-            ])
-            .headers(&[("If-None-Match", "the ETag of an earlier response: 304 if nothing changed")])
-            .handler(partitions),
-        Route::read("partitions", &DESCRIBE_PARTITION)
-            .summary("Describe a partition.")
-            .query(&[STALE])
-            .handler(partition),
-        Route::read("partitions", &BACKUP_STATUS)
-            .summary("Backup status of the cluster.")
-            .query(&[STALE])
-            .handler(backup),
-        Route::read("partitions", &LIST_RAFT_GROUPS)
-            .summary("List Raft groups with their followers.")
-            .query(&[
-                STALE,
-                ("topic", "filter by topic"),
-                MATCH,
-                ("sort", "name, lag or term"),
-                LIMIT,
-                CURSOR,
-            ])
-            .handler(raft_groups),
-        Route::read("partitions", &DESCRIBE_RAFT_GROUP)
-            .summary("Describe a Raft group.")
-            .query(&[STALE])
-            .handler(raft_group),
+        Route::read(&HEALTH_REPORT, health),
+        Route::read(&LIST_NODES, nodes),
+        Route::read(&DESCRIBE_NODE, node),
+        Route::read(&CAN_STOP_NODE, can_stop),
+        Route::read(&CAN_STOP_NODES, can_stop_nodes),
+        Route::read(&FAULT_TOLERANCE, fault_tolerance),
+        Route::read(&LIST_TOPICS, topics),
+        Route::read(&TOPIC_CONFIGS, topic_configs),
+        Route::read(&GROUP_CONFIGS, group_configs),
+        Route::read(&DESCRIBE_TOPIC, topic),
+        Route::json(&LIST_PARTITIONS).raw(|call, (), _| partitions(call)),
+        Route::read(&DESCRIBE_PARTITION, partition),
+        Route::read(&BACKUP_STATUS, backup),
+        Route::read(&LIST_RAFT_GROUPS, raft_groups),
+        Route::read(&DESCRIBE_RAFT_GROUP, raft_group),
     ]
 }
 
-async fn health(backend: Backend, uri: Uri) -> Result<Json<HealthReport>, ApiError> {
+async fn health(call: Call, (): ()) -> Result<HealthReport, ApiError> {
     // The parameter matters only to a node that is starting.
-    Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
-    let snapshot = backend.cluster_snapshot().await?;
-    let operations = backend.operations().await?.operations;
+    Query::declared(&call)?.is_stale()?;
+    let snapshot = call.status.snapshot_for_operator().await?;
+    let operations = call.placement.operations().await.operations;
     let (nodes, partitions) = (views::nodes(&snapshot), views::partitions(&snapshot));
     let report = views::health(&snapshot, &nodes, &partitions, running(&operations));
-    let mut report = backend.remember(report, &snapshot);
-    if let Some(view) = crate::ambient::view() {
-        report = bound_dashboard::health(&view, &report, &snapshot, &partitions);
+    let mut report = call.status.remember_health(report, &snapshot);
+    if let Some(view) = &call.caller.view {
+        report = bound_dashboard::health(view, &report, &snapshot, &partitions);
     }
-    let scrubbed = Some(Scrubbed::of(partitions.iter().filter(|it| bound::sees_topic(&it.topic))));
-    Ok(Json(HealthReport { scrubbed, ..report }))
+    let scrubbed = Some(Scrubbed::of(partitions.iter().filter(|it| call.caller.sees_topic(&it.topic))));
+    Ok(HealthReport { scrubbed, ..report })
 }
 
-async fn backup(backend: Backend, uri: Uri) -> Result<Json<BackupStatus>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    Ok(Json(views::backup(&snapshot)))
+async fn backup(call: Call, (): ()) -> Result<BackupStatus, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    Ok(views::backup(&snapshot))
 }
 
-async fn nodes(backend: Backend, uri: Uri) -> Result<Json<NodeList>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+async fn nodes(call: Call, (): ()) -> Result<NodeList, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
     let mut nodes = disk_forecast::nodes(&snapshot);
-    if !bound::is_allowed(|view| view.may_on_cluster(Operation::DescribeConfigs)) {
+    if !call.caller.is_allowed(|view| view.may_on_cluster(Operation::DescribeConfigs)) {
         for node in &mut nodes {
             node.configuration_warnings.clear();
         }
     }
-    Ok(Json(NodeList { nodes }))
+    Ok(NodeList { nodes })
 }
 
-async fn node(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<NodeView>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+async fn node(call: Call, Name(id): Name) -> Result<NodeView, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
     let nodes = views::nodes(&snapshot);
     let known: Vec<i32> = nodes.iter().map(|node| node.node_id).collect();
     let found = nodes.into_iter().find(|node| id.parse() == Ok(node.node_id));
-    found.map(Json).ok_or_else(|| unknown_node(&id, &known))
+    found.ok_or_else(|| unknown_node(&id, &known))
 }
 
-async fn can_stop(backend: Backend, Path(id): Path<String>, uri: Uri) -> Result<Json<CanStop>, ApiError> {
-    let snapshot = look_at_followers(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+async fn can_stop(call: Call, Name(id): Name) -> Result<CanStop, ApiError> {
+    let snapshot = look_at_followers(&call, &Query::declared(&call)?).await?;
     let response = id.parse().ok().and_then(|node| views::can_stop(&snapshot, node));
     let known = || snapshot.image.brokers().keys().copied().collect::<Vec<_>>();
-    response.map(Json).ok_or_else(|| unknown_node(&id, &known()))
+    response.ok_or_else(|| unknown_node(&id, &known()))
 }
 
-async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>, ApiError> {
-    let query = Query::of(&uri, &[CONSISTENCY, "nodes", "rack"])?;
-    let snapshot = look_at_followers(&backend, &query).await?;
+async fn can_stop_nodes(call: Call, (): ()) -> Result<CanStopNodes, ApiError> {
+    let query = Query::declared(&call)?;
+    let snapshot = look_at_followers(&call, &query).await?;
     let brokers = snapshot.image.brokers();
     let unknown = |id: &str| unknown_node(id, &brokers.keys().copied().collect::<Vec<_>>());
     let ids = query.all("nodes").flat_map(|list| list.split(','));
@@ -218,46 +155,46 @@ async fn can_stop_nodes(backend: Backend, uri: Uri) -> Result<Json<CanStopNodes>
         let hint = "add nodes=1,2 or rack=NAME";
         return Err(Problem::new(400, NoNodes, "Bad Request", "no node is named", hint).into());
     }
-    views::can_stop_nodes(&snapshot, &nodes).map(Json).map_err(|id| unknown(&id.to_string()))
+    views::can_stop_nodes(&snapshot, &nodes).map_err(|id| unknown(&id.to_string()))
 }
 
-async fn fault_tolerance(backend: Backend, uri: Uri) -> Result<Json<FaultTolerance>, ApiError> {
+async fn fault_tolerance(call: Call, (): ()) -> Result<FaultTolerance, ApiError> {
     // Without a quorum the figures are unknown, so there is always a response.
-    Query::of(&uri, &[CONSISTENCY])?.is_stale()?;
-    let snapshot = ClusterSnapshot::with_lags(|| backend.cluster_snapshot(), tokio::time::sleep).await?;
+    Query::declared(&call)?.is_stale()?;
+    let snapshot =
+        ClusterSnapshot::with_lags(|| call.status.snapshot_for_operator(), tokio::time::sleep).await?;
     let mut tolerance = views::fault_tolerance(&snapshot);
     let losses = [&mut tolerance.nodes, &mut tolerance.racks].into_iter().flatten();
-    for topic in losses.flat_map(|loss| &mut loss.limiting_topics).filter(|it| !bound::sees_topic(it)) {
+    for topic in losses.flat_map(|loss| &mut loss.limiting_topics).filter(|it| !call.caller.sees_topic(it)) {
         HIDDEN_NAME.clone_into(topic);
     }
-    Ok(Json(tolerance))
+    Ok(tolerance)
 }
 
-async fn topics(backend: Backend, uri: Uri) -> Result<Json<Topics>, ApiError> {
-    let query = Query::of(&uri, &[CONSISTENCY, "internal"])?;
-    let snapshot = look(&backend, &query).await?;
-    let mut topics = views::topics(&snapshot, &visible_partitions(&snapshot));
+async fn topics(call: Call, (): ()) -> Result<Topics, ApiError> {
+    let query = Query::declared(&call)?;
+    let snapshot = look(&call, &query).await?;
+    let mut topics = views::topics(&snapshot, &visible_partitions(&call.caller, &snapshot));
     if query.get("internal") != Some("true") {
         topics.retain(|topic| !topic.internal);
     }
-    Ok(Json(Topics { topics, missing_nodes: snapshot.missing.clone() }))
+    Ok(Topics { topics, missing_nodes: snapshot.missing.clone() })
 }
 
-async fn group_configs(backend: Backend, uri: Uri) -> Result<Json<GroupConfigs>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
+async fn group_configs(call: Call, (): ()) -> Result<GroupConfigs, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
     let mut groups = snapshot.image.all_group_overrides();
-    if let Some(view) = crate::ambient::view() {
-        bound::groups::settings(&view, &mut groups);
+    if let Some(view) = &call.caller.view {
+        bound::groups::settings(view, &mut groups);
     }
-    Ok(Json(GroupConfigs { groups }))
+    Ok(GroupConfigs { groups })
 }
 
-async fn topic_configs(backend: Backend, uri: Uri) -> Result<Json<TopicConfigs>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let topics = snapshot
-        .image
-        .topics()
-        .filter(|topic| !topic.internal && bound::sees_topic(&topic.name) && sees_settings(&topic.name));
+async fn topic_configs(call: Call, (): ()) -> Result<TopicConfigs, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    let topics = snapshot.image.topics().filter(|topic| {
+        !topic.internal && call.caller.sees_topic(&topic.name) && sees_settings(&call.caller, &topic.name)
+    });
     let topics = topics.map(|topic| {
         let entries = views::topic_config(topic, &snapshot.defaults).into_iter();
         let definition = TopicDefinition {
@@ -270,33 +207,37 @@ async fn topic_configs(backend: Backend, uri: Uri) -> Result<Json<TopicConfigs>,
         };
         (topic.name.clone(), definition)
     });
-    Ok(Json(TopicConfigs { topics: topics.collect() }))
+    Ok(TopicConfigs { topics: topics.collect() })
 }
 
-async fn topic(backend: Backend, Path(name): Path<String>, uri: Uri) -> Result<Json<TopicDetail>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let Some(topic) = snapshot.image.topic(&name) else { return Err(unknown_topic(&snapshot, &name)) };
+async fn topic(call: Call, Name(name): Name) -> Result<TopicDetail, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    let Some(topic) = snapshot.image.topic(&name) else {
+        return Err(unknown_topic(&call.caller, &snapshot, &name));
+    };
     let mut partition_views = views::partitions(&snapshot);
     partition_views.retain(|partition| partition.topic == name);
     let summary = views::topics(&snapshot, &partition_views).pop();
-    let summary = summary.ok_or_else(|| unknown_topic(&snapshot, &name))?;
-    let config =
-        if sees_settings(&name) { views::topic_config(topic, &snapshot.defaults) } else { Vec::new() };
-    Ok(Json(TopicDetail { summary, config, partition_views }))
+    let summary = summary.ok_or_else(|| unknown_topic(&call.caller, &snapshot, &name))?;
+    let config = if sees_settings(&call.caller, &name) {
+        views::topic_config(topic, &snapshot.defaults)
+    } else {
+        Vec::new()
+    };
+    Ok(TopicDetail { summary, config, partition_views })
 }
 
-async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Response, ApiError> {
-    let known = [CONSISTENCY, "topic", "match", "node", "leader", "state", "sort", "limit", "cursor"];
-    let query = Query::of(&uri, &known)?;
+async fn partitions(call: Call) -> Result<Response, ApiError> {
+    let query = Query::declared(&call)?;
     let selection = query.selection()?;
-    bound::require_visible(selection.topic.as_deref())?;
-    let snapshot = look(&backend, &query).await?;
+    bound::require_visible(&call.caller, selection.topic.as_deref())?;
+    let snapshot = look(&call, &query).await?;
     if let Some(topic) = selection.topic.as_ref().filter(|topic| snapshot.image.topic(topic).is_none()) {
-        return Err(unknown_topic(&snapshot, topic));
+        return Err(unknown_topic(&call.caller, &snapshot, topic));
     }
-    let page = select(visible_partitions(&snapshot), &selection).ok_or_else(cursor_gone)?;
+    let page = select(visible_partitions(&call.caller, &snapshot), &selection).ok_or_else(cursor_gone)?;
     tagged(
-        &headers,
+        &call.head.headers,
         &Partitions {
             partitions: page.partitions,
             total: page.total as u64,
@@ -311,7 +252,7 @@ async fn partitions(backend: Backend, headers: HeaderMap, uri: Uri) -> Result<Re
 fn tagged(headers: &HeaderMap, partitions: &Partitions) -> Result<Response, ApiError> {
     let mut ageless = partitions.clone();
     ageless.partitions.iter_mut().for_each(views::forget_ages);
-    let body = serde_json::to_vec(&ageless).map_err(|e| internal(&e))?;
+    let body = serde_json::to_vec(&ageless).map_err(ApiError::internal)?;
     let mut hasher = DefaultHasher::new();
     body.hash(&mut hasher);
     let tag = format!("\"{:016x}\"", hasher.finish());
@@ -324,32 +265,30 @@ fn tagged(headers: &HeaderMap, partitions: &Partitions) -> Result<Response, ApiE
     Ok(response)
 }
 
-async fn partition(
-    backend: Backend,
-    Path((topic, number)): Path<(String, String)>,
-    uri: Uri,
-) -> Result<Json<PartitionView>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    let Some(known) = snapshot.image.topic(&topic) else { return Err(unknown_topic(&snapshot, &topic)) };
+async fn partition(call: Call, Names([topic, number]): Names<2>) -> Result<PartitionView, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    let Some(known) = snapshot.image.topic(&topic) else {
+        return Err(unknown_topic(&call.caller, &snapshot, &topic));
+    };
     let count = known.partitions.len();
     let found = views::partitions(&snapshot)
         .into_iter()
         .find(|view| view.topic == topic && number.parse() == Ok(view.partition));
-    found.map(Json).ok_or_else(|| {
+    found.ok_or_else(|| {
         let detail = format!("topic {topic} has no partition {}", shown(&number));
         not_found(UnknownPartition, detail, format!("its partitions are 0 to {}", count.saturating_sub(1)))
     })
 }
 
-async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, ApiError> {
-    let query = Query::of(&uri, &[CONSISTENCY, "topic", "match", "sort", "limit", "cursor"])?;
+async fn raft_groups(call: Call, (): ()) -> Result<RaftGroups, ApiError> {
+    let query = Query::declared(&call)?;
     let (limit, after) = (query.limit(DEFAULT_LIMIT)?, query.get("cursor").map(str::to_owned));
-    let snapshot = look(&backend, &query).await?;
+    let snapshot = look(&call, &query).await?;
     let (mut groups, mut unknown_groups) =
         (views::raft_groups(&snapshot), views::unreported_groups(&snapshot));
-    bound::require_visible(query.get("topic"))?;
-    groups.retain(|group| sees_raft_group(&group.name));
-    unknown_groups.retain(|name| sees_raft_group(name));
+    bound::require_visible(&call.caller, query.get("topic"))?;
+    groups.retain(|group| sees_raft_group(&call.caller, &group.name));
+    unknown_groups.retain(|name| sees_raft_group(&call.caller, name));
     if let Some(topic) = query.get("topic") {
         let is_of_topic = |name: &str| name.rsplit_once('-').is_some_and(|(of, _)| of == topic);
         groups.retain(|group| is_of_topic(&group.name));
@@ -376,22 +315,18 @@ async fn raft_groups(backend: Backend, uri: Uri) -> Result<Json<RaftGroups>, Api
     let groups: Vec<RaftView> = groups.into_iter().skip(start).take(limit).collect();
     let next_cursor = groups.last().filter(|_| more).map(|group| group.name.clone());
     let missing_nodes = snapshot.missing.clone();
-    Ok(Json(RaftGroups { groups, total: total as u64, next_cursor, missing_nodes, unknown_groups }))
+    Ok(RaftGroups { groups, total: total as u64, next_cursor, missing_nodes, unknown_groups })
 }
 
-async fn raft_group(
-    backend: Backend,
-    Path(name): Path<String>,
-    uri: Uri,
-) -> Result<Json<RaftView>, ApiError> {
-    let snapshot = look(&backend, &Query::of(&uri, &[CONSISTENCY])?).await?;
-    bound::require_visible(partition_named(&name).map(|(topic, _)| topic))?;
+async fn raft_group(call: Call, Name(name): Name) -> Result<RaftView, ApiError> {
+    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    bound::require_visible(&call.caller, partition_named(&name).map(|(topic, _)| topic))?;
     let mut groups = views::raft_groups(&snapshot);
-    groups.retain(|group| sees_raft_group(&group.name));
+    groups.retain(|group| sees_raft_group(&call.caller, &group.name));
     if let Some(place) = groups.iter().position(|group| group.name == name) {
-        return Ok(Json(groups.swap_remove(place)));
+        return Ok(groups.swap_remove(place));
     }
-    if views::is_group(&snapshot, &name) && sees_raft_group(&name) {
+    if views::is_group(&snapshot, &name) && sees_raft_group(&call.caller, &name) {
         let detail = format!("no leader of the Raft group {name} is responding");
         let hint = "see chronikctl health";
         return Err(Problem::new(503, Leaderless, "No leader", detail, hint).into());
@@ -428,9 +363,9 @@ fn unknown_rack(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
     not_found(UnknownRack, format!("there is no rack {:?}", shown(name)), hint)
 }
 
-fn unknown_topic(snapshot: &ClusterSnapshot, name: &str) -> ApiError {
+fn unknown_topic(caller: &Caller, snapshot: &ClusterSnapshot, name: &str) -> ApiError {
     let known: Vec<&str> =
-        snapshot.image.topics().map(|topic| topic.name.as_str()).filter(|it| bound::sees_topic(it)).collect();
+        snapshot.image.topics().map(|topic| topic.name.as_str()).filter(|it| caller.sees_topic(it)).collect();
     let hint = match nearest(name, &known) {
         Some(name) => format!("did you mean {name}?"),
         None => "see chronikctl topic list".to_owned(),
@@ -445,9 +380,4 @@ fn shown(text: &str) -> String {
 
 fn not_found(code: ErrorCode, detail: String, hint: String) -> ApiError {
     Problem::new(404, code, "Not Found", detail, hint).into()
-}
-
-pub(super) fn internal(error: &dyn std::fmt::Display) -> ApiError {
-    let hint = "report this as a bug in Chronik";
-    Problem::new(500, Internal, "Internal Server Error", error.to_string(), hint).into()
 }

@@ -6,6 +6,7 @@ use chronik_admin_types::Problem;
 use chronik_util::nearest;
 
 use crate::api_error::ApiError;
+use crate::call::Call;
 use chronik_status::ClusterSnapshot;
 use chronik_status::select::{MAX_LIMIT, Selection, Sort, state_named};
 
@@ -18,6 +19,11 @@ pub(crate) struct Query {
 }
 
 impl Query {
+    /// Parses the query of a request, which may have the parameters that its endpoint declares.
+    pub(crate) fn declared(call: &Call) -> Result<Self, ApiError> {
+        Self::of(&call.head.uri, &Vec::from_iter(call.declaration.query.iter().map(|(name, _)| *name)))
+    }
+
     /// Parses the query of an address. `known` are the parameters that the route has.
     pub(crate) fn of(uri: &Uri, known: &[&str]) -> Result<Self, ApiError> {
         let parsed = axum::extract::Query::<Vec<(String, String)>>::try_from_uri(uri);

@@ -21,8 +21,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::api_error::ApiError;
-use crate::caller::{self, Principal};
-use crate::{AdminBackend, auth};
+use crate::auth;
+use crate::call::{Call, Server};
+use crate::principal::Principal;
 
 /// Streams served at one time. The other connections remain for plain requests.
 pub(super) const MAX_STREAMS: usize = 64;
@@ -99,20 +100,20 @@ impl Sink {
 
 /// The key or token that a stream was opened with. It may be revoked or expire while the stream is open.
 struct Right {
-    backend: Arc<dyn AdminBackend>,
-    principal: Option<Principal>,
+    server: Arc<Server>,
+    principal: Principal,
     host: String,
 }
 
 impl Right {
     fn holds(&self) -> bool {
-        self.principal.as_ref().is_none_or(|principal| auth::renew(&*self.backend, principal, &self.host))
+        auth::renew(&self.server, &self.principal, &self.host)
     }
 }
 
 /// Takes a place for a stream. Problem: `too_many_streams` (503).
-pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, ApiError> {
-    let reserved = crate::ambient::view().map_or(0, |_| RESERVED_STREAMS);
+fn place(call: &Call, places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, ApiError> {
+    let reserved = call.caller.view.as_ref().map_or(0, |_| RESERVED_STREAMS);
     let place = places.clone().try_acquire_owned().ok();
     place.filter(|_| places.available_permits() >= reserved).ok_or_else(|| {
         Problem::new(
@@ -126,18 +127,19 @@ pub(super) fn place(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Api
     })
 }
 
-/// Creates a stream for the caller of the running handler. Returns the response and the sending end.
-pub(super) fn open(
-    backend: &Arc<dyn AdminBackend>,
-    place: OwnedSemaphorePermit,
-    endless: &Endless,
-) -> (Response, Sink) {
-    let (principal, host) = caller::current().map(|caller| (caller.principal, caller.host)).unzip();
-    let right = Right { backend: backend.clone(), principal, host: host.unwrap_or_default() };
+/// Creates a stream for a caller, if one of the places is free. Returns the response and the sending end.
+pub(super) fn open(call: &Call, places: &Arc<Semaphore>) -> Result<(Response, Sink), ApiError> {
+    let place = place(call, places)?;
+    let right = Right {
+        server: call.server.clone(),
+        principal: call.principal.clone(),
+        host: call.caller.host.clone(),
+    };
+    let endless = call.head.extensions.get::<Endless>().cloned().unwrap_or_default();
     endless.is_stream.store(true, Ordering::Release);
     let over = endless.over.clone().drop_guard();
     let (messages, receiver) = mpsc::channel(WAITING);
     let body = Body::from_stream(ReceiverStream::new(receiver).map(Ok::<_, Infallible>));
     let headers = [(CONTENT_TYPE, "text/event-stream"), (CACHE_CONTROL, "no-store"), (PROXY_BUFFERING, "no")];
-    ((headers, body).into_response(), Sink { messages, right, _place: place, _over: over })
+    Ok(((headers, body).into_response(), Sink { messages, right, _place: place, _over: over }))
 }

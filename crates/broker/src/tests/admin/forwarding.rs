@@ -8,9 +8,7 @@ use super::{ACLS, Served, texts, until};
 /// Sends a request as another node does after it has authenticated the caller. Returns the status and the body.
 async fn forwarded(served: &Served, principal: &Value, method: &str, path: &str, body: &str) -> (u64, Value) {
     let head = json!({ "method": method, "path": path, "principal": principal }).to_string();
-    let reply = Api::new(std::sync::Arc::new(served.node().clone()), served.node().history.recorder.clone())
-        .handle_peer(head.into(), body.to_owned().into())
-        .await;
+    let reply = Api::new(served.node().0.clone()).handle_peer(head.into(), body.to_owned().into()).await;
     let reply: Value = serde_json::from_slice(&reply.unwrap()).unwrap();
     (reply["status"].as_u64().unwrap(), serde_json::from_str(reply["body"].as_str().unwrap()).unwrap())
 }

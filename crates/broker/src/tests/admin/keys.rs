@@ -90,7 +90,7 @@ async fn a_bound_key_neither_opens_the_kafka_port_nor_replaces_the_last_admin_ke
     let (bound, full) = (served.bound_key().await, served.key_for("admin").await);
     for (key, logs_in) in [(&bound, false), (&full, true)] {
         let (id, secret) = key.secret.split_once('.').unwrap();
-        assert_eq!(chronik_admin::key_with_secret(served.node(), id, secret).is_some(), logs_in);
+        assert_eq!(chronik_kafka::backend::Users::key_login(served.node(), id, secret).is_some(), logs_in);
     }
     assert_eq!(served.send("DELETE", FIRST, "").await.status, 200);
     let last = format!("/admin/v1/keys/{}", full.id);

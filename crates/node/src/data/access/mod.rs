@@ -1,22 +1,24 @@
 //! Authentication and authorization: users and their passwords, tokens, access control lists, quotas, and the
 //! keys of the admin API.
 //!
-//! Each file handles one of these; the adapters are in [`crate::api`]. All but the tokens are in the
-//! metadata.
+//! All but the tokens are in the metadata.
 
+mod acl_entries;
 pub mod acls;
-mod keys;
+pub mod keys;
 mod quotas;
 mod tokens;
-pub mod users;
+mod users;
 
 use std::sync::Arc;
 
+use chronik_admin_types::ErrorCode;
 use chronik_config::OidcConfig;
 use chronik_quota::Meters;
 
 use crate::base::audit::Audit;
 use crate::base::context::Context;
+use crate::base::errors::{ErrorKind, ServiceError};
 use acls::Acls;
 pub use tokens::Tokens;
 
@@ -42,4 +44,9 @@ impl Access {
             OidcConfig::of(&context.config).map(|oidc| Arc::new(Tokens::new(oidc.tokens.clone())));
         Self { context, audit, acls, meters: Arc::default(), tokens, admin_tokens }
     }
+}
+
+/// The error about a user, a key or a quota that does not exist.
+fn unknown(code: ErrorCode, message: String, remedy: &str) -> ServiceError {
+    ServiceError::new(ErrorKind::NotFound, code, message, remedy).with_title("Not Found")
 }

@@ -7,7 +7,7 @@ pub mod kafka;
 
 use std::time::Duration;
 
-use chronik_admin::Neighbours;
+use chronik_admin::AdminRequest;
 use chronik_admin_types::v1::UNDO_HEADER;
 use serde_json::{Value, json};
 
@@ -74,11 +74,11 @@ async fn send_once(session: &Session, route: Route, request: Request) -> Respons
     let Some(endpoint) = session.endpoints.lock().get(&route.forwarder).cloned() else {
         return Response::default();
     };
-    let forward =
-        move |node: chronik_broker::Node| node.pass_on(route.server, head.to_string().into(), body.into());
+    let request = AdminRequest { head: head.to_string().into(), body: body.into() };
+    let forward = move |node: chronik_broker::Node| node.context.caller.call(route.server, request);
     let reply: Value = match session.call(&endpoint, forward).await {
         Some(Ok(reply)) => serde_json::from_slice(&reply).expect("a node's reply is JSON"),
-        Some(Err(error)) => json!({"body": json!(error).to_string()}),
+        Some(Err(error)) => json!({"body": json!(error.to_string()).to_string()}),
         None => json!({"body": "\"timed out\""}),
     };
     let (status, text) = (reply["status"].as_u64().unwrap_or(0), reply["body"].as_str().unwrap_or_default());

@@ -183,10 +183,7 @@ impl Workload {
             response.err().is_none_or(|problem| problem.code == NotAStandby).then_some(())
         });
         until!("the promoted cluster takes records", {
-            let snapshot = session
-                .call_any(async |node| chronik_admin::Observe::cluster_snapshot(&node).await)
-                .await?
-                .ok()?;
+            let snapshot = session.call_any(async |node| node.cluster_snapshot().await).await?.ok()?;
             snapshot.image.restores().next().is_none().then_some(())
         });
         session.trace(format_args!("is promoted"));

@@ -2,7 +2,6 @@
 //!
 //! The restore must be rejected, or stop at the gap, or be complete. A stopped one must complete once the object is back.
 
-use chronik_admin::Observe;
 use chronik_admin_types::v1::RestoreRequest;
 use chronik_status::views;
 use rand::RngExt;
@@ -12,6 +11,7 @@ use super::super::session::Session;
 use super::Workload;
 use super::checks::restore_result;
 use super::requests::until;
+use crate::commands::Queries;
 
 const TARGET: &str = "damaged";
 

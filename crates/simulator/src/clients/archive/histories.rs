@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin::Observe;
 use chronik_admin_types::ErrorCode::PrimaryActive;
 use chronik_admin_types::v1::AcknowledgeTransactionsRequest;
 use chronik_admin_types::v1::{

@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterGroupRequest, AlterTopicRequest, DiscardCause};
 use chronik_node::base::caller::Caller;
 use rand::RngExt;
@@ -21,7 +20,7 @@ use super::link::Clusters;
 use super::queues::Consumers;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
-use crate::commands::Commands;
+use crate::commands::{Commands, Queries};
 use crate::dns::Dns;
 use crate::parts::Part;
 

@@ -3,7 +3,6 @@
 //! In each round the groups must drain all topics. The round ends with a backlog and with half-finished records, which
 //! a restored topic, a promoted standby and a promoted copy inherit.
 
-use chronik_admin::Observe;
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 use tokio::task::JoinSet;
@@ -15,6 +14,7 @@ use super::super::session::Session;
 use super::super::shares::{Group, Queues, SharedNotes, admin, consume};
 use super::requests::{PATIENCE, until};
 use super::{TABLE, Workload};
+use crate::commands::Queries;
 use crate::parts::Part;
 
 /// The number of members of each group.

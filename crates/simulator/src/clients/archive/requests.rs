@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use chronik_admin::Observe;
 use chronik_admin_types::v1::{AlterTopicRequest, BackupStatus, DeleteTopicRequest};
 use chronik_broker::Node;
 use chronik_kafka::Backend;
@@ -24,7 +23,7 @@ use super::super::consumer::read_request;
 use super::super::offsets::coordinator_of;
 use super::super::session::{Connection, Session, produce_batch};
 use super::model::{Record, Records};
-use crate::commands::Commands;
+use crate::commands::{Commands, Queries};
 use crate::network::MachineId;
 
 /// How long anything may take, although faults continue.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use chronik_admin::Observe;
 use chronik_archive::Store;
 use tokio::time::sleep;
 
@@ -10,6 +9,7 @@ use super::super::session::Session;
 use super::super::shares::{Notes, Queues, SharedNotes};
 use super::requests::until;
 use super::{KEYS, Record, TABLE, Workload};
+use crate::commands::Queries;
 use crate::parts::{Part, Parts};
 
 const PLAIN: &str = "one";

@@ -1,0 +1,79 @@
+//! The users of the cluster and their passwords, for Kafka clients.
+
+use chronik_admin_types::v1::Object;
+use chronik_node::data::access::keys::{has_expired, proven_key};
+use tokio::sync::watch;
+
+use crate::Node;
+use chronik_kafka::KeyRights;
+use chronik_kafka::backend::{Failure, Identity, KeyLogin, Users};
+use chronik_metadata::HidingKey;
+use chronik_node::base::errors::failure;
+use chronik_sasl::oauthbearer::Holder;
+use chronik_sasl::{Credentials, SaslError, ScramCredential, ScramMechanism, UnknownUsers, UserChange};
+
+impl Users for Node {
+    fn credential(&self, user: &str, mechanism: ScramMechanism) -> Option<ScramCredential> {
+        self.context.metadata.image().users().get(user)?.get(&mechanism).cloned()
+    }
+
+    fn unknown_users(&self) -> UnknownUsers {
+        // The hiding key is created with the first user. Before that there is nothing to hide.
+        let image = self.context.metadata.image();
+        UnknownUsers::new(image.hiding_key().map_or(&[0; 32], HidingKey::reveal))
+    }
+
+    fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin> {
+        let image = self.context.metadata.image();
+        // A bound key would be another principal here, to which other ACLs apply.
+        let key =
+            proven_key(&image, id, secret).filter(|key| !has_expired(key) && key.principal.is_none())?;
+        Some(KeyLogin { rights: KeyRights::new(key.role, &key.allow), expires_at_ms: key.expires_at_ms })
+    }
+
+    fn is_key_valid(&self, id: &str) -> bool {
+        self.access.is_key_valid(id)
+    }
+
+    fn credential_changes(&self) -> watch::Receiver<u64> {
+        self.context.metadata.changes()
+    }
+
+    async fn holder(&self, token: &str) -> Result<Holder, SaslError> {
+        self.access.tokens.as_ref().ok_or(SaslError::NoKeys)?.holder(token).await
+    }
+
+    fn users(&self) -> Vec<(String, Vec<(ScramMechanism, u32)>)> {
+        let mechanisms = |credentials: &Credentials| {
+            credentials.values().map(|known| (known.mechanism(), known.iterations())).collect()
+        };
+        let image = self.context.metadata.image();
+        image.users().iter().map(|(user, credentials)| (user.clone(), mechanisms(credentials))).collect()
+    }
+
+    fn alter_users(
+        &self,
+        by: Identity,
+        changes: Vec<UserChange>,
+    ) -> impl Future<Output = Result<(), Failure>> + Send + 'static {
+        let access = self.access.clone();
+        async move {
+            let notes = changes.iter().map(|change| match change {
+                UserChange::Set { user, credential } => {
+                    let object = Object::Other(format!("user {user} ({})", credential.mechanism()));
+                    access.audit.note(&by, "user.password", object, false)
+                }
+                UserChange::Remove { user, mechanism } => access.audit.note(
+                    &by,
+                    "user.delete",
+                    Object::Other(format!("user {user} ({mechanism})")),
+                    false,
+                ),
+            });
+            let notes = notes.collect();
+            let altered = access.change_users(changes).await.map_err(failure);
+            access.audit.end_all(notes, &altered);
+            altered
+        }
+    }
+}
