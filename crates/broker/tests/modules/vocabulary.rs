@@ -8,7 +8,9 @@ const AVOIDED_STEMS: [&str; 5] = ["told", "tell", "ask", "answer", "nobody"];
 const AVOIDED_TYPES: [&str; 5] = ["Known", "Written", "Kept", "Seen", "Found"];
 
 /// Names that must stay, each with a text that marks the files in which it may occur.
-const EXCEPTIONS: [(&str, &str); 5] = [
+const EXCEPTIONS: [(&str, &str); 6] = [
+    // The code of a finding.
+    ("WrongAnswer", "FindingCode"),
     // Error codes that chronikctl prints.
     ("AnswerLost", "ErrorCode"),
     ("BadAnswer", "ErrorCode"),
