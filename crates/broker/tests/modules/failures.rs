@@ -20,7 +20,10 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("broker/startup/progress", "`None` means that the node does not wait for others"),
     ("cluster/announcer", "without DNS, the other addresses may still be right"),
     ("cluster/announcer", "the announcement is repeated"),
-    ("cluster/direct_upgrade", "lists the old nodes that respond; the upgrade may continue without a missing one"),
+    (
+        "cluster/direct_upgrade",
+        "lists the old nodes that respond; the upgrade may continue without a missing one",
+    ),
     ("cluster/joining/mod", "without DNS, the other addresses may still be right"),
     ("cluster/joining/snapshots", "the node keeps waiting for a peer that has not responded"),
     ("coordinator/service/confirmation", "lists the confirmed partitions, and a failure confirms none"),

@@ -1,9 +1,10 @@
 //! Which keys may use which routes.
 
+use chronik_admin_types::v1::{Access, AclRule};
 use serde_json::json;
 
 use super::documented::{Documented, documented};
-use super::{Served, texts};
+use super::{ACLS, Served, texts};
 
 /// The role or right of each method and path.
 const RIGHTS: &str = include_str!("../../../../admin/src/tests/rights.txt");
@@ -109,4 +110,23 @@ async fn records_need_a_right_and_internal_topics_the_role_admin() {
     let mut rights: Vec<_> = keys.map(|key| key["allow"].as_array().map_or(0, Vec::len)).collect();
     rights.sort_unstable();
     assert_eq!(rights, [0, 0, 1, 1, 2, 2, 2]);
+}
+
+/// The tests in `tests/cluster` cover what a bound caller sees of the other routes.
+#[tokio::test]
+async fn a_route_without_an_acl_rule_is_closed_to_a_bound_caller() {
+    let served = Served::start_with_orders(ACLS).await;
+    let (key, operations) = (served.bound_key().await.secret, documented(&served).await);
+    let declarations = chronik_admin::declarations();
+    for declared in
+        declarations.iter().filter(|it| it.acl_rule == AclRule::Denied && it.access != Access::Open)
+    {
+        let is_declared = |it: &&Documented| {
+            it.template == declared.path && it.method.eq_ignore_ascii_case(declared.method.name())
+        };
+        let Documented { method, path, body, .. } = operations.iter().find(is_declared).unwrap();
+        let problem = served.send_as(&key, method, path, body).await.problem();
+        assert_eq!(problem.code.as_str(), "unbound_key_required", "{method} {path}");
+    }
+    assert_eq!(texts(&served.audit().await, "action"), ["key.create", "topic.create"]);
 }
