@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_sasl::ScramMechanism;
 use chronik_sasl::scram::client::ClientLogin;
 use chronik_util::blocking;
@@ -52,7 +53,7 @@ pub type Credentials = (Option<Tls>, Option<Login>);
 /// Supplies credentials that change over time, or that only some brokers may receive.
 pub trait SecurityProvider: Send + Sync {
     /// Returns the credentials for a broker. After an error, the broker is not contacted.
-    fn provide<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Credentials, String>>;
+    fn provide<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Credentials>>;
     /// Notes that a broker has rejected them.
     fn rejected(&self);
 }
@@ -83,8 +84,8 @@ impl Tls {
     pub fn new(
         authorities: Option<Vec<CertificateDer<'static>>>,
         identity: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
-    ) -> Result<Self, String> {
-        let config = chronik_tls::broker_config(authorities, identity)?;
+    ) -> Result<Self> {
+        let config = chronik_tls::broker_config(authorities, identity).map_err(anyhow::Error::msg)?;
         Ok(Self(Arc::new(config).into()))
     }
 
@@ -92,20 +93,20 @@ impl Tls {
     ///
     /// # Errors
     /// What is wrong with the certificates or the key.
-    pub fn from_pem(authorities: Option<&str>, identity: Option<(&str, &str)>) -> Result<Self, String> {
+    pub fn from_pem(authorities: Option<&str>, identity: Option<(&str, &str)>) -> Result<Self> {
         let roots = |pem| certificates(pem, "CA certificate");
         let pair = |(certificate, key): (&str, &str)| {
             let key = PrivateKeyDer::from_pem_slice(key.as_bytes());
-            let key = key.map_err(|_| "the private key is not in PEM format".to_owned())?;
-            Ok::<_, String>((certificates(certificate, "client certificate")?, key))
+            let key = key.map_err(|_| anyhow!("the private key is not in PEM format"))?;
+            anyhow::Ok((certificates(certificate, "client certificate")?, key))
         };
         Self::new(authorities.map(roots).transpose()?, identity.map(pair).transpose()?)
     }
 }
 
-fn certificates(pem: &str, what: &str) -> Result<Vec<CertificateDer<'static>>, String> {
+fn certificates(pem: &str, what: &str) -> Result<Vec<CertificateDer<'static>>> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
-    found.ok().filter(|found| !found.is_empty()).ok_or_else(|| format!("the {what} is not in PEM format"))
+    found.ok().filter(|found| !found.is_empty()).with_context(|| format!("the {what} is not in PEM format"))
 }
 
 impl Security {
@@ -121,7 +122,8 @@ impl Security {
         caller: Caller,
     ) -> Result<(Connection, Option<Instant>), Failure> {
         let Some(provider) = &self.provider else { return self.establish(address, caller).await };
-        let (tls, login) = provider.provide(address).await.map_err(Failure::Credentials)?;
+        let (tls, login) =
+            provider.provide(address).await.map_err(|error| Failure::Credentials(error.to_string()))?;
         let provided = Self { tls, login, dialer: self.dialer.clone(), provider: None };
         provided.establish(address, caller).await.map_err(|failure| match failure {
             Failure::AuthenticationFailed(_) => {
@@ -169,10 +171,10 @@ impl Login {
     ///
     /// # Errors
     /// The mechanism is not supported.
-    pub fn new(mechanism: &str, user: String, password: String) -> Result<Self, String> {
+    pub fn new(mechanism: &str, user: String, password: String) -> Result<Self> {
         let known = MECHANISMS.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(mechanism));
         let (name, scram) =
-            known.ok_or("the SASL mechanism must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN")?;
+            known.context("the SASL mechanism must be SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN")?;
         let exchange = match scram {
             Some(mechanism) => Exchange::Scram { mechanism, user, password },
             None => Exchange::Plain { message: format!("\0{user}\0{password}") },
@@ -184,11 +186,11 @@ impl Login {
     ///
     /// # Errors
     /// The token or an extension cannot be sent.
-    pub fn bearer(token: &str, extensions: &[(String, String)]) -> Result<Self, String> {
+    pub fn bearer(token: &str, extensions: &[(String, String)]) -> Result<Self> {
         let consists_of =
             |text: &str, class: fn(&u8) -> bool| !text.is_empty() && text.as_bytes().iter().all(class);
         if !consists_of(token, u8::is_ascii_graphic) {
-            return Err("the token is empty, or has invalid characters".into());
+            bail!("the token is empty, or has invalid characters");
         }
         let mut parts = vec!["n,,".to_owned(), format!("auth=Bearer {token}")];
         for (name, value) in extensions {
@@ -196,9 +198,7 @@ impl Login {
                 || !consists_of(name, u8::is_ascii_alphabetic)
                 || value.contains(char::is_control)
             {
-                return Err(format!(
-                    "the extension {name} needs a name of letters other than auth, and a printable value"
-                ));
+                bail!("the extension {name} needs a name of letters other than auth, and a printable value");
             }
             parts.push(format!("{name}={value}"));
         }

@@ -78,9 +78,7 @@ impl Links {
 
     async fn has_login(&self, link: &Link) -> anyhow::Result<bool> {
         match &link.connection.credentials {
-            Some(credentials) => {
-                self.node_credentials(&credentials.name)?.authenticates().await.map_err(anyhow::Error::msg)
-            }
+            Some(credentials) => self.node_credentials(&credentials.name)?.authenticates().await,
             None => Ok(link.connection.login.is_some() || link.connection.identity.is_some()),
         }
     }

@@ -245,8 +245,7 @@ impl Links {
 
     /// Prepares the connections to a link's source.
     pub(super) fn source(&self, link: &Link) -> anyhow::Result<Source> {
-        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())
-            .map_err(anyhow::Error::msg)?;
+        let source = Source::new(&link.connection, link.cluster.clone(), self.dialer.clone())?;
         let Some(credentials) = &link.connection.credentials else { return Ok(source) };
         Ok(source.with_credentials(self.node_credentials(&credentials.name)?))
     }
@@ -282,7 +281,7 @@ impl Links {
             .map_err(|error| unusable(error.to_string()))?
             .check(&brokers)
             .await
-            .map_err(unusable)?;
+            .map_err(|error| unusable(error.to_string()))?;
         if connection.tls && !tls {
             return Err(unusable("TLS is requested, but they have tls = false".into()));
         }

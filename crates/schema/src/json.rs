@@ -1,5 +1,6 @@
 //! Writes one line of JSON, limited in size and depth. Fields keep their order, which `serde_json::Value` would not.
 
+use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use chronik_util::screen::visible;
 use serde::Serialize;
@@ -11,7 +12,7 @@ const MAX_BYTES: usize = 32 << 20;
 /// How deeply arrays and objects may nest. This also limits the recursion of the callers.
 pub(crate) const MAX_DEPTH: usize = 64;
 
-pub(crate) type Outcome = Result<(), String>;
+pub(crate) type Outcome = Result<()>;
 
 /// The reader of the JSON.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -43,7 +44,7 @@ impl Json {
 
     /// Writes a string, a number, a boolean or null.
     pub fn scalar(&mut self, value: impl Serialize) -> Outcome {
-        self.append(&serde_json::to_string(&value).map_err(|error| error.to_string())?)
+        self.append(&serde_json::to_string(&value)?)
     }
 
     /// JSON has no numbers for NaN and the infinities.
@@ -75,7 +76,7 @@ impl Json {
     }
 
     /// Begins a field of an object.
-    pub fn key(&mut self, name: &str) -> Result<&mut Self, String> {
+    pub fn key(&mut self, name: &str) -> Result<&mut Self> {
         self.scalar(name)?;
         self.text.push(':');
         Ok(self)
@@ -83,8 +84,8 @@ impl Json {
 
     /// Copies a JSON document without its white space. Numbers keep all their digits.
     pub fn document(&mut self, payload: &[u8]) -> Outcome {
-        let text = str::from_utf8(payload).map_err(|error| error.to_string())?;
-        serde_json::from_str::<IgnoredAny>(text).map_err(|error| error.to_string())?;
+        let text = str::from_utf8(payload)?;
+        serde_json::from_str::<IgnoredAny>(text)?;
         let (mut in_string, mut is_escaped) = (false, false);
         for letter in text.chars() {
             match letter {
@@ -102,8 +103,8 @@ impl Json {
         Ok(())
     }
 
-    pub fn finish(self) -> Result<Box<RawValue>, String> {
-        RawValue::from_string(visible(&self.text).into_owned()).map_err(|error| error.to_string())
+    pub fn finish(self) -> Result<Box<RawValue>> {
+        Ok(RawValue::from_string(visible(&self.text).into_owned())?)
     }
 
     fn open(&mut self, bracket: &str) -> Outcome {
@@ -119,14 +120,14 @@ impl Json {
     fn descend(&mut self) -> Outcome {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(format!("it is nested more than {MAX_DEPTH} levels deep"));
+            bail!("it is nested more than {MAX_DEPTH} levels deep");
         }
         Ok(())
     }
 
     fn append(&mut self, token: &str) -> Outcome {
         if self.text.len() + token.len() > MAX_BYTES {
-            return Err(format!("as JSON it is larger than {} MiB", MAX_BYTES >> 20));
+            bail!("as JSON it is larger than {} MiB", MAX_BYTES >> 20);
         }
         if !self.text.is_empty() && !self.text.ends_with(['[', '{', ':']) {
             self.text.push(',');

@@ -22,8 +22,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Instant;
 
+use anyhow::{Result, anyhow};
 use chronik_log::RecordHeader;
-use chronik_util::screen::visible;
+use chronik_util::screen::{shortened, visible};
 use parking_lot::Mutex;
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -86,11 +87,11 @@ impl fmt::Debug for Decoder {
 impl Decoder {
     /// Checks the addresses, and reads the CA file and the local schemas. No request is sent until a record names a
     /// schema.
-    pub fn new(registry: Option<RegistryConfig>, files: Option<ProtoFiles>) -> Result<Self, String> {
-        let registry = registry.map(Registry::new).transpose().map_err(|error| reason(&error))?;
-        let worker = Worker::start().map_err(|error| format!("cannot start a thread: {error}"))?;
+    pub fn new(registry: Option<RegistryConfig>, files: Option<ProtoFiles>) -> Result<Self> {
+        let registry = registry.map(Registry::new).transpose().map_err(|error| anyhow!(reason(&error)))?;
+        let worker = Worker::start().map_err(|error| anyhow!("cannot start a thread: {error}"))?;
         let local = files.map(|files| worker.wait_for(|| LocalSchemas::load(files))).transpose();
-        let local = local.map_err(|error| shortened(&error, MAX_FILE_ERROR))?;
+        let local = local.map_err(|error| anyhow!(one_line(&error, MAX_FILE_ERROR)))?;
         Ok(Self { registry, local, cache: Mutex::default(), worker })
     }
 
@@ -125,15 +126,15 @@ impl Decoder {
             let schema = schema?;
             let format = schema.format();
             let data = self.worker.run(move || schema.decode(framed, purpose)).await?;
-            Ok::<_, String>(Decoded { format, schema_id, local, data })
+            anyhow::Ok(Decoded { format, schema_id, local, data })
         };
         Some(decoded.await.map_err(|error| Undecoded { schema_id, error: reason(&error) }))
     }
 
-    async fn schema(&self, registry: &Registry, id: SchemaId, subject: &str) -> Result<Arc<Schema>, String> {
+    async fn schema(&self, registry: &Registry, id: SchemaId, subject: &str) -> Result<Arc<Schema>> {
         let key = (id, subject.to_owned());
         if let Some(cached) = self.cache.lock().get(&key, Instant::now()) {
-            return cached;
+            return cached.map_err(anyhow::Error::msg);
         }
         let schema = match registry.fetch(id, subject).await {
             Ok((format, sources)) => {
@@ -143,17 +144,17 @@ impl Decoder {
         };
         let schema = schema.map_err(|error| reason(&error));
         self.cache.lock().insert(key, schema.clone(), Instant::now());
-        schema
+        schema.map_err(anyhow::Error::msg)
     }
 }
 
-fn reason(error: &str) -> String {
-    shortened(error, MAX_REASON)
+fn reason(error: &anyhow::Error) -> String {
+    one_line(error, MAX_REASON)
 }
 
-fn shortened(error: &str, length: usize) -> String {
-    match error.char_indices().nth(length) {
-        Some((end, _)) => format!("{}...", visible(&error[..end])),
-        None => visible(error).into_owned(),
-    }
+/// Escapes the text of an error, and cuts it after `max` characters.
+fn one_line(error: &anyhow::Error, max: usize) -> String {
+    let text = error.to_string();
+    let kept = shortened(&text, max);
+    format!("{}{}", visible(kept), if kept.len() < text.len() { "..." } else { "" })
 }

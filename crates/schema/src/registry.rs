@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_http::{ReadError, Route, root_cause};
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
@@ -81,32 +82,31 @@ pub(crate) struct Registry {
 }
 
 /// Checks the value of [`RegistryConfig::urls`]. The error does not quote it, because it may contain a password.
-pub fn check_url(urls: &str) -> Result<(), String> {
+pub fn check_url(urls: &str) -> Result<()> {
     parse_urls(urls).map(drop)
 }
 
-fn parse_urls(urls: &str) -> Result<Vec<Url>, String> {
+fn parse_urls(urls: &str) -> Result<Vec<Url>> {
     if urls.contains('@') {
-        return Err(
+        bail!(
             "the schema registry URL contains credentials; remove them, and use --schema-registry-user and \
                     --schema-registry-password-file"
-                .into(),
         );
     }
     let is_usable = |url: &Url| matches!(url.scheme(), "http" | "https") && url.query().is_none();
     let parsed = urls.split(',').map(|url| Url::parse(url.trim()).ok().filter(is_usable));
     parsed
         .collect::<Option<_>>()
-        .ok_or_else(|| "the schema registry URL is not valid; write it like https://registry:8081".into())
+        .context("the schema registry URL is not valid; write it like https://registry:8081")
 }
 
-fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client, String> {
+fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client> {
     let trusted = match &config.ca_file {
-        Some(path) => Some(chronik_tls::pem::certificates(path).map_err(|error| error.to_string())?),
+        Some(path) => Some(chronik_tls::pem::certificates(path)?),
         // A machine without CAs can still use plain HTTP.
         None => urls.iter().all(|url| url.scheme() == "http").then(Vec::new),
     };
-    let failed = |cause: String| format!("cannot set up TLS: {cause}; check --schema-registry-ca-file");
+    let failed = |cause: String| anyhow!("cannot set up TLS: {cause}; check --schema-registry-ca-file");
     chronik_http::client(chronik_tls::https_config(trusted, None).map_err(failed)?, route)
         .timeout(config.timeout)
         .build()
@@ -114,13 +114,12 @@ fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client,
 }
 
 impl Registry {
-    pub fn new(config: RegistryConfig) -> Result<Self, String> {
+    pub fn new(config: RegistryConfig) -> Result<Self> {
         let urls = parse_urls(&config.urls)?;
         if config.ca_file.is_some() && urls.iter().all(|url| url.scheme() == "http") {
-            return Err(
+            bail!(
                 "the schema registry has a CA file, but its URL does not use TLS; write https://, or remove \
                         --schema-registry-ca-file"
-                    .into(),
             );
         }
         let http = client(&config, &urls, Route::Proxied)?;
@@ -133,17 +132,17 @@ impl Registry {
     }
 
     /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
-    pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<(Format, Vec<Source>), String> {
+    pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<(Format, Vec<Source>)> {
         let root = match id {
             SchemaId::Guid(guid) => self.get(&["schemas", "guids", &guid.to_string()], &[]).await?,
             SchemaId::Number(number) => self.get_by_id(&number.to_string(), subject).await?,
         };
-        let root: Response = root.ok_or_else(|| format!("the schema registry has no schema {id}"))?;
+        let root: Response = root.with_context(|| format!("the schema registry has no schema {id}"))?;
         let format = match root.schema_type.as_deref() {
             None | Some("AVRO") => Format::Avro,
             Some("PROTOBUF") => Format::Protobuf,
             Some("JSON") => return Ok((Format::Json, Vec::new())),
-            Some(_) => return Err("the schema is not Avro, Protobuf or JSON Schema".into()),
+            Some(_) => bail!("the schema is not Avro, Protobuf or JSON Schema"),
         };
 
         let (mut sources, mut seen, mut bytes) = (Vec::new(), HashSet::new(), root.size());
@@ -157,24 +156,22 @@ impl Registry {
                 continue;
             }
             if seen.len() > MAX_REFERENCES {
-                return Err(format!("the schema has more than {MAX_REFERENCES} references"));
+                bail!("the schema has more than {MAX_REFERENCES} references");
             }
             let version = if version == -1 { "latest".to_owned() } else { version.to_string() };
             let found: Option<Response> =
                 self.get(&["subjects", &subject, "versions", &version], &[DELETED]).await?;
-            let found = found.ok_or_else(|| {
-                format!("the schema refers to version {version} of subject {subject}, which the registry does not have")
-            })?;
+            let found = found.with_context(|| format!("the schema refers to version {version} of subject {subject}, which the registry does not have"))?;
             bytes += found.size();
             if bytes > MAX_BYTES {
-                return Err(format!("the schema and its references exceed {} MiB", MAX_BYTES >> 20));
+                bail!("the schema and its references exceed {} MiB", MAX_BYTES >> 20);
             }
             pending.push(found.into_pending(name));
         }
         Ok((format, sources))
     }
 
-    async fn get_by_id(&self, id: &str, subject: &str) -> Result<Option<Response>, String> {
+    async fn get_by_id(&self, id: &str, subject: &str) -> Result<Option<Response>> {
         let (path, query) = (["schemas", "ids", id], ("subject", subject));
         let Some(mut schema): Option<Response> = self.get(&path, &[query]).await? else {
             // The producer may name its subjects after records instead of topics.
@@ -195,7 +192,7 @@ impl Registry {
                     if self.is_down()
                         || contexts.is_ok_and(|all| all.into_iter().flatten().any(|name| name != "."))
                     {
-                        return Err(format!("the context of its references is unknown: {error}"));
+                        bail!("the context of its references is unknown: {error}");
                     }
                 }
             }
@@ -208,15 +205,11 @@ impl Registry {
     }
 
     /// Returns `None` for status 404.
-    async fn get<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        query: &[(&str, &str)],
-    ) -> Result<Option<T>, String> {
+    async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Option<T>> {
         if let Some((error, since)) = &*self.outage.lock()
             && since.elapsed() < PAUSE
         {
-            return Err(error.clone());
+            bail!("{error}");
         }
         let mut error = String::new();
         for base in &self.urls {
@@ -230,12 +223,12 @@ impl Registry {
             let failure = |why: &str| format!("the schema registry at {base} {why}");
             match self.request(url).await {
                 Ok(response) => return Ok(response),
-                Err(Failure::Schema(why)) => return Err(failure(&why)),
+                Err(Failure::Schema(why)) => bail!(failure(&why)),
                 Err(Failure::Registry(why)) => error = failure(&why),
             }
         }
         *self.outage.lock() = Some((error.clone(), Instant::now()));
-        Err(error)
+        Err(anyhow!(error))
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {

@@ -1,5 +1,6 @@
 //! Decimals and times as text, for both Avro and Protobuf.
 
+use anyhow::{Result, bail};
 use jiff::SignedDuration;
 use jiff::civil::{DateTime, date};
 use num_bigint::{BigInt, Sign};
@@ -14,9 +15,9 @@ pub(crate) const MILLISECOND: i128 = 1000 * MICROSECOND;
 pub(crate) const SECOND: i128 = 1000 * MILLISECOND;
 pub(crate) const DAY: i128 = 86_400 * SECOND;
 
-pub(crate) fn decimal(unscaled: &BigInt, scale: i128) -> Result<String, String> {
+pub(crate) fn decimal(unscaled: &BigInt, scale: i128) -> Result<String> {
     if unscaled.bits() > MAX_DECIMAL_BITS {
-        return Err(format!("a decimal has more than {MAX_DECIMAL_BITS} bits"));
+        bail!("a decimal has more than {MAX_DECIMAL_BITS} bits");
     }
     Ok(match usize::try_from(scale) {
         Ok(0) => unscaled.to_string(),

@@ -1,5 +1,6 @@
 //! A compiled schema of any format.
 
+use anyhow::{Result, anyhow, bail};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -41,13 +42,13 @@ pub(crate) enum Schema {
 
 impl Schema {
     /// Compiles the last of the sources. Each source follows those that it refers to.
-    pub fn compile(format: Format, sources: &[Source]) -> Result<Self, String> {
+    pub fn compile(format: Format, sources: &[Source]) -> Result<Self> {
         let compiled = match format {
             Format::Avro => Avro::compile(sources).map(Box::new).map(Self::Avro),
             Format::Protobuf => Protobuf::compile(sources).map(Self::Protobuf),
             Format::Json => Ok(Self::Json),
         };
-        compiled.map_err(|error| format!("the {format} schema cannot be used: {error}"))
+        compiled.map_err(|error| anyhow!("the {format} schema cannot be used: {error}"))
     }
 
     pub fn format(&self) -> Format {
@@ -67,9 +68,9 @@ impl Schema {
         }
     }
 
-    pub fn decode(&self, framed: Framed, purpose: Purpose) -> Result<Box<RawValue>, String> {
+    pub fn decode(&self, framed: Framed, purpose: Purpose) -> Result<Box<RawValue>> {
         if framed.payload.len() > MAX_PAYLOAD {
-            return Err(format!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20));
+            bail!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20);
         }
         let mut json = Json::new(purpose);
         let written = match self {
@@ -79,13 +80,13 @@ impl Schema {
         };
         written
             .and_then(|()| json.finish())
-            .map_err(|error| format!("the payload cannot be read as {}: {error}", self.format()))
+            .map_err(|error| anyhow!("the payload cannot be read as {}: {error}", self.format()))
     }
 }
 
-pub(crate) fn check_name(name: &str) -> Result<(), String> {
+pub(crate) fn check_name(name: &str) -> Result<()> {
     if name.len() > MAX_NAME {
-        return Err(format!("a name is longer than {MAX_NAME} bytes"));
+        bail!("a name is longer than {MAX_NAME} bytes");
     }
     Ok(())
 }

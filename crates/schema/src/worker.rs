@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc;
 use std::{io, thread};
 
+use anyhow::{Result, anyhow};
 use tokio::sync::oneshot;
 
 const STACK_BYTES: usize = 64 << 20;
@@ -27,21 +28,18 @@ impl Worker {
 
     pub async fn run<T: Send + 'static>(
         &self,
-        job: impl FnOnce() -> Result<T, String> + Send + 'static,
-    ) -> Result<T, String> {
+        job: impl FnOnce() -> Result<T> + Send + 'static,
+    ) -> Result<T> {
         let (sender, outcome) = oneshot::channel();
         // A job that is not run, or that panics, drops its sender.
         let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
-        outcome.await.map_err(|_| FAILED)?
+        outcome.await.map_err(|_| anyhow!(FAILED))?
     }
 
     /// Like [`Self::run`], for the start of a program. Blocks.
-    pub fn wait_for<T: Send + 'static>(
-        &self,
-        job: impl FnOnce() -> Result<T, String> + Send + 'static,
-    ) -> Result<T, String> {
+    pub fn wait_for<T: Send + 'static>(&self, job: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
         let (sender, outcome) = mpsc::channel();
         let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
-        outcome.recv().map_err(|_| FAILED)?
+        outcome.recv().map_err(|_| anyhow!(FAILED))?
     }
 }

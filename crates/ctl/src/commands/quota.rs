@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anyhow::{Context, Result};
 use chronik_admin_types::v1::{
     ALTER_QUOTA, AlterQuotaRequest, DELETE_QUOTA, DeleteQuotaRequest, LIST_QUOTAS, QuotaEntity, QuotaView,
     Quotas, quota_entity_text,
@@ -248,9 +249,9 @@ impl EntityArgs {
 }
 
 /// Reads `NAME=NUMBER`.
-fn limit(text: &str) -> Result<(String, f64), String> {
+fn limit(text: &str) -> Result<(String, f64)> {
     let (name, number) =
-        text.split_once('=').ok_or("write LIMIT=NUMBER, such as producer_byte_rate=1048576")?;
+        text.split_once('=').context("write LIMIT=NUMBER, such as producer_byte_rate=1048576")?;
     Ok((name.to_owned(), quota_limit(name, number)?))
 }
 

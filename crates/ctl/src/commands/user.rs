@@ -289,7 +289,7 @@ fn warn_of_spaces(call: &Call<'_>, password: Option<&str>) {
 
 impl GivenArgs {
     fn password(&self) -> Result<Option<String>, CommandError> {
-        self.password_file.as_deref().map(password_file).transpose().map_err(CommandError::Usage)
+        self.password_file.as_deref().map(password_file).transpose().map_err(CommandError::usage)
     }
 }
 

@@ -4,6 +4,7 @@
 
 use std::path::Path;
 
+use anyhow::{Context, Result, anyhow};
 use chronik_metadata::{built_in, defaulted_by};
 use chronik_util::{input, text_file, units};
 use clap::ArgMatches;
@@ -12,7 +13,7 @@ use super::table::whole;
 use super::time;
 
 /// Returns the value of a topic setting as Kafka writes it: `7d` becomes `604800000`, `COMPACT` becomes `compact`.
-pub fn topic_setting(name: &str, value: &str) -> Result<String, String> {
+pub fn topic_setting(name: &str, value: &str) -> Result<String> {
     let text = value.trim();
     if text.is_empty() || text.parse::<i64>().is_ok() && !is_boolean(name) {
         return Ok(value.to_owned());
@@ -35,16 +36,16 @@ pub fn topic_setting(name: &str, value: &str) -> Result<String, String> {
             .ok_or_else(|| format!("{text:?} is not a boolean; use true or false")),
         _ => Ok(value.to_owned()),
     };
-    converted.map_err(|why| format!("{name}: {why}"))
+    converted.map_err(|why| anyhow!("{name}: {why}"))
 }
 
 /// Returns the value of a group setting as a node stores it: `30s` becomes `30000`, `YES` becomes `true`.
-pub fn group_setting(name: &str, value: &str) -> Result<String, String> {
+pub fn group_setting(name: &str, value: &str) -> Result<String> {
     let text = value.trim();
     match (text.parse::<u64>(), name.rsplit('.').next()) {
         (_, Some("enable")) => input::boolean(text)
             .map(|is_on| is_on.to_string())
-            .ok_or_else(|| format!("{name}: {text:?} is not a boolean; use true or false")),
+            .with_context(|| format!("{name}: {text:?} is not a boolean; use true or false")),
         (_, Some("name")) => Ok(text.to_owned()),
         (Ok(number), _) => Ok(number.to_string()),
         (_, Some("ms")) => topic_setting(name, text),
@@ -59,13 +60,17 @@ fn is_boolean(setting: &str) -> bool {
 
 /// Reads a rate per second: a number, or a size such as `10MB` or `10 MiB/s`.
 #[expect(clippy::cast_precision_loss, reason = "rates are exact up to 8 PiB/s")]
-pub fn quota_rate(value: &str) -> Result<f64, String> {
+pub fn quota_rate(value: &str) -> Result<f64> {
     let amount = without_suffix(value, "/s");
-    if amount.parse::<f64>().is_ok() { number(amount) } else { input::size(amount).map(|bytes| bytes as f64) }
+    if amount.parse::<f64>().is_ok() {
+        number(amount)
+    } else {
+        Ok(input::size(amount).map_err(anyhow::Error::msg)? as f64)
+    }
 }
 
 /// Reads the value of a quota's limit in the unit of that limit, as `quota list` shows it.
-pub fn quota_limit(name: &str, value: &str) -> Result<f64, String> {
+pub fn quota_limit(name: &str, value: &str) -> Result<f64> {
     match name {
         "request_percentage" => number(without_suffix(value, "%")),
         "controller_mutation_rate" | "connection_creation_rate" => number(without_suffix(value, "/s")),
@@ -78,15 +83,15 @@ fn without_suffix<'t>(text: &'t str, suffix: &str) -> &'t str {
 }
 
 /// JSON would carry infinity and NaN as `null`, which deletes a limit.
-fn number(text: &str) -> Result<f64, String> {
+fn number(text: &str) -> Result<f64> {
     let number = text.parse().ok().filter(|number: &f64| number.is_finite());
-    number.ok_or_else(|| format!("{text:?} is not a number; use one above 0, such as 50 or 0.5"))
+    number.with_context(|| format!("{text:?} is not a number; use one above 0, such as 50 or 0.5"))
 }
 
 /// Reads a password from a file. Line ends after it are not part of it, but spaces are.
-pub fn password_file(path: &Path) -> Result<String, String> {
+pub fn password_file(path: &Path) -> Result<String> {
     let text = text_file::read(path)
-        .map_err(|error| format!("{} cannot be read: {}", path.display(), text_file::explain(&error)))?;
+        .map_err(|error| anyhow!("{} cannot be read: {}", path.display(), text_file::explain(&error)))?;
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 
@@ -130,11 +135,11 @@ fn conversion(typed: &str, name: &str, value: u64) -> Option<String> {
 
 /// Reads a topic and a partition's number. The last dash separates them, because the name of a topic may contain
 /// dashes.
-pub(crate) fn topic_partition(text: &str) -> Result<(String, i32), String> {
+pub(crate) fn topic_partition(text: &str) -> Result<(String, i32)> {
     let parsed = text.rsplit_once('-').and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
     match parsed {
         Some((topic, partition)) if !topic.is_empty() => Ok((topic.to_owned(), partition)),
-        _ => Err(format!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
+        _ => Err(anyhow!("\"{text}\" is not a partition; use TOPIC-NUMBER, such as orders-3")),
     }
 }
 
@@ -159,7 +164,7 @@ mod tests {
             ("min.insync.replicas", "1", "1"),
             ("min.cleanable.dirty.ratio", "0.50", "0.50"),
         ] {
-            assert_eq!(topic_setting(name, typed).as_deref(), Ok(sent));
+            assert_eq!(topic_setting(name, typed).unwrap(), sent);
             assert_eq!(chronik_metadata::validate_config(&[(name.into(), sent.into())].into()), Ok(()));
         }
     }
@@ -167,7 +172,7 @@ mod tests {
     #[test]
     fn a_value_of_the_wrong_kind_is_rejected_with_its_setting() {
         for (name, typed) in [("retention.ms", "1GB"), ("retention.bytes", "7d"), ("preallocate", "maybe")] {
-            let error = topic_setting(name, typed).unwrap_err();
+            let error = topic_setting(name, typed).unwrap_err().to_string();
             assert!(error.starts_with(&format!("{name}: {typed:?} is not a ")), "{error}");
         }
     }
@@ -175,11 +180,11 @@ mod tests {
     #[test]
     fn each_limit_takes_its_own_unit() {
         assert_eq!(
-            ["10MB", "10.0 MiB/s", "1e6", "0.5"].map(quota_rate),
-            [1e7, 10_485_760.0, 1e6, 0.5].map(Ok)
+            ["10MB", "10.0 MiB/s", "1e6", "0.5"].map(|text| quota_rate(text).ok()),
+            [1e7, 10_485_760.0, 1e6, 0.5].map(Some)
         );
-        assert_eq!(quota_limit("request_percentage", "200 %"), Ok(200.0));
-        assert_eq!(quota_limit("controller_mutation_rate", "0.5/s"), Ok(0.5));
+        assert_eq!(quota_limit("request_percentage", "200 %").ok(), Some(200.0));
+        assert_eq!(quota_limit("controller_mutation_rate", "0.5/s").ok(), Some(0.5));
         assert!(quota_limit("request_percentage", "10MB").is_err());
     }
 
@@ -195,9 +200,9 @@ mod tests {
 
     #[test]
     fn the_last_dash_counts() {
-        assert_eq!(topic_partition("my-topic-3"), Ok(("my-topic".into(), 3)));
+        assert_eq!(topic_partition("my-topic-3").unwrap(), ("my-topic".into(), 3));
         for wrong in ["orders", "orders-", "-3", "orders-x", ""] {
-            assert!(topic_partition(wrong).unwrap_err().contains("orders-3"), "{wrong}");
+            assert!(topic_partition(wrong).unwrap_err().to_string().contains("orders-3"), "{wrong}");
         }
     }
 }

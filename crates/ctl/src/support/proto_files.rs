@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use anyhow::{Result, bail};
 use chronik_schema::{Field, MessageChoice, ProtoFiles};
 use clap::{Args, ValueHint};
 
@@ -46,10 +47,10 @@ impl ProtoArgs {
     }
 }
 
-fn choice(text: &str, field: Field) -> Result<MessageChoice, String> {
+fn choice(text: &str, field: Field) -> Result<MessageChoice> {
     let (topic, name) = text.split_once('=').map_or((None, text), |(topic, name)| (Some(topic), name));
     if name.is_empty() || topic == Some("") {
-        return Err("write NAME or TOPIC=NAME, such as orders=shop.Order".into());
+        bail!("write NAME or TOPIC=NAME, such as orders=shop.Order");
     }
     Ok(MessageChoice { topic: topic.map(str::to_owned), field, name: name.to_owned() })
 }

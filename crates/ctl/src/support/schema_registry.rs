@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_common::admin::command::CommandError;
 use chronik_config::Environment;
 use chronik_schema::{Credentials, Decoder, ProtoFiles, RegistryConfig, check_url};
@@ -58,11 +59,11 @@ impl RegistrySettings {
     }
 
     /// Checks what can be checked without reading a file.
-    pub(crate) fn check(&self) -> Result<(), String> {
+    pub(crate) fn check(&self) -> Result<()> {
         match &self.url {
             Some(url) => check_url(url)?,
             None if self.is_empty() => {}
-            None => return Err("the schema registry has no URL; pass --schema-registry".into()),
+            None => bail!("the schema registry has no URL; pass --schema-registry"),
         }
         self.timeout().map(drop)
     }
@@ -91,16 +92,12 @@ impl RegistrySettings {
         context: Option<&Self>,
         files: Option<ProtoFiles>,
     ) -> Result<Option<Decoder>, CommandError> {
-        let config = self.config(environment, context).map_err(CommandError::Usage)?;
+        let config = self.config(environment, context).map_err(CommandError::usage)?;
         let is_wanted = config.is_some() || files.is_some();
-        is_wanted.then(|| Decoder::new(config, files)).transpose().map_err(CommandError::Usage)
+        is_wanted.then(|| Decoder::new(config, files)).transpose().map_err(CommandError::usage)
     }
 
-    fn config(
-        &self,
-        environment: &Environment,
-        context: Option<&Self>,
-    ) -> Result<Option<RegistryConfig>, String> {
+    fn config(&self, environment: &Environment, context: Option<&Self>) -> Result<Option<RegistryConfig>> {
         let mut settings = self.clone().or(Self::of_variables(environment));
         if let Some(context) = context.filter(|context| settings.url.is_none() || settings.url == context.url)
         {
@@ -112,7 +109,7 @@ impl RegistrySettings {
         let password = match (environment.get(PASSWORD), &settings.password_file) {
             (Some(password), _) if self.password_file.is_none() => Some(password.to_owned()),
             (_, Some(file)) => Some(
-                password_file(file).map_err(|why| format!("the schema registry's password file {why}"))?,
+                password_file(file).map_err(|why| anyhow!("the schema registry's password file {why}"))?,
             ),
             (_, None) => None,
         };
@@ -120,12 +117,12 @@ impl RegistrySettings {
             (Some(user), Some(password)) => Some(Credentials { user, password }),
             (None, None) => None,
             (Some(_), None) => {
-                return Err(format!(
+                bail!(
                     "the schema registry's user has no password; pass --schema-registry-password-file or set {PASSWORD}"
-                ));
+                );
             }
             (None, Some(_)) => {
-                return Err("the schema registry's password has no user; pass --schema-registry-user".into());
+                bail!("the schema registry's password has no user; pass --schema-registry-user");
             }
         };
         Ok(Some(RegistryConfig {
@@ -158,10 +155,10 @@ impl RegistrySettings {
         }
     }
 
-    fn timeout(&self) -> Result<Duration, String> {
+    fn timeout(&self) -> Result<Duration> {
         match self.timeout.as_deref().map_or(Ok(DEFAULT_TIMEOUT), duration) {
-            Ok(Duration::ZERO) => Err("--schema-registry-timeout must be above 0, such as 5s".into()),
-            parsed => parsed.map_err(|why| format!("--schema-registry-timeout: {why}")),
+            Ok(Duration::ZERO) => Err(anyhow!("--schema-registry-timeout must be above 0, such as 5s")),
+            parsed => parsed.map_err(|why| anyhow!("--schema-registry-timeout: {why}")),
         }
     }
 }

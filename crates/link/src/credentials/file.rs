@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_util::text_file;
 use toml::{Table, Value};
 
@@ -36,14 +37,14 @@ pub(super) enum Sasl {
 
 impl Entry {
     /// Checks that the credentials may be sent to this address.
-    pub(super) fn check_broker(&self, address: &str) -> Result<(), String> {
+    pub(super) fn check_broker(&self, address: &str) -> Result<()> {
         let address = address.to_ascii_lowercase();
         let is_label = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
         let is_listed = self.brokers.iter().any(|pattern| match pattern.strip_prefix('*') {
             Some(suffix) => address.strip_suffix(suffix).is_some_and(is_label),
             None => *pattern == address,
         });
-        if is_listed { Ok(()) } else { Err(format!("brokers does not list {address}")) }
+        if is_listed { Ok(()) } else { Err(anyhow!("brokers does not list {address}")) }
     }
 }
 
@@ -54,8 +55,8 @@ fn is_broker_pattern(pattern: &str) -> bool {
 }
 
 /// Reads the entry of this name. Blocks.
-pub(super) fn read(path: &Path, name: &str) -> Result<Entry, String> {
-    let text = read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+pub(super) fn read(path: &Path, name: &str) -> Result<Entry> {
+    let text = read_text(path).map_err(|error| anyhow!("cannot read {}: {error}", path.display()))?;
     parse(&text, name, path.parent().unwrap_or(path), text_file::is_public(path))
 }
 
@@ -64,21 +65,21 @@ pub(super) fn read(path: &Path, name: &str) -> Result<Entry, String> {
 ///
 /// # Errors
 /// All users can read the file, and an entry has a secret as a string.
-pub fn check_permissions(path: &Path) -> Result<(), String> {
+pub fn check_permissions(path: &Path) -> Result<()> {
     let Ok(text) = read_text(path) else { return Ok(()) };
     let Ok(entries) = text.parse::<Table>() else { return Ok(()) };
     if !text_file::is_public(path) {
         return Ok(());
     }
     let checked = entries.values().filter_map(Value::as_table).try_for_each(check_no_secret);
-    checked.map_err(|problem| format!("{}: {problem}", path.display()))
+    checked.map_err(|problem| anyhow!("{}: {problem}", path.display()))
 }
 
 /// Checks an entry of a file that all users can read.
-fn check_no_secret(entry: &Table) -> Result<(), String> {
+fn check_no_secret(entry: &Table) -> Result<()> {
     match SECRET_KEYS.iter().find(|key| entry.get(**key).is_some_and(Value::is_str)) {
         None => Ok(()),
-        Some(key) => Err(format!(
+        Some(key) => Err(anyhow!(
             "all users of the node's machine can read {key}; run chmod o-r on the file, or use {{ file = \"PATH\" }}"
         )),
     }
@@ -96,13 +97,13 @@ fn read_text(path: &Path) -> std::io::Result<String> {
 }
 
 /// `is_public`: whether all users can read the file.
-fn parse(text: &str, name: &str, directory: &Path, is_public: bool) -> Result<Entry, String> {
+fn parse(text: &str, name: &str, directory: &Path, is_public: bool) -> Result<Entry> {
     let mut entries: Table = text.parse().map_err(|error: toml::de::Error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-        format!("line {} of the file is not valid TOML", before.split('\n').count())
+        anyhow!("line {} of the file is not valid TOML", before.split('\n').count())
     })?;
     let Some(Value::Table(table)) = entries.remove(name) else {
-        return Err(format!("the file has no table [{name}]"));
+        bail!("the file has no table [{name}]");
     };
     if is_public {
         check_no_secret(&table)?;
@@ -117,13 +118,13 @@ fn parse(text: &str, name: &str, directory: &Path, is_public: bool) -> Result<En
         sasl: fields.optional("mechanism")?.map(|mechanism| fields.sasl(mechanism)).transpose()?,
     };
     if let Some(key) = fields.table.keys().next() {
-        return Err(format!("{key} is unknown, or belongs to another mechanism"));
+        bail!("{key} is unknown, or belongs to another mechanism");
     }
     if entry.certificate.is_some() != entry.key.is_some() {
-        return Err("certificate and key must be given together".into());
+        bail!("certificate and key must be given together");
     }
     if !entry.tls && (entry.ca.is_some() || entry.key.is_some()) {
-        return Err("certificates cannot be used with tls = false".into());
+        bail!("certificates cannot be used with tls = false");
     }
     Ok(entry)
 }
@@ -136,14 +137,14 @@ struct Fields<'d> {
 }
 
 impl Fields<'_> {
-    fn brokers(&mut self) -> Result<Vec<String>, String> {
+    fn brokers(&mut self) -> Result<Vec<String>> {
         let brokers: Option<Vec<String>> = self.table.remove("brokers").and_then(|it| it.try_into().ok());
         let valid = brokers.filter(|all| !all.is_empty() && all.iter().all(|it| is_broker_pattern(it)));
-        let brokers = valid.ok_or("brokers must be a list of host:port or *.example.com:port")?;
+        let brokers = valid.context("brokers must be a list of host:port or *.example.com:port")?;
         Ok(brokers.iter().map(|pattern| pattern.to_ascii_lowercase()).collect())
     }
 
-    fn sasl(&mut self, mechanism: String) -> Result<Sasl, String> {
+    fn sasl(&mut self, mechanism: String) -> Result<Sasl> {
         Ok(match mechanism.to_ascii_uppercase().as_str() {
             "PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" => Sasl::Password {
                 mechanism,
@@ -151,14 +152,14 @@ impl Fields<'_> {
                 password: self.required("password")?,
             },
             "OAUTHBEARER" => Sasl::OAuth(Box::new(OAuthClient {
-                endpoint: endpoint(&self.required("token_url")?)?,
+                endpoint: endpoint(&self.required("token_url")?).map_err(anyhow::Error::msg)?,
                 ca: self.optional("token_ca")?,
                 id: self.required("client_id")?,
                 secret: self.required("client_secret")?,
                 url_encodes: self.is_enabled("header_urlencode")?,
                 scope: self.optional("scope")?,
                 audience: self.optional("audience")?,
-                extensions: self.extensions().ok_or("extensions must be a table of strings")?,
+                extensions: self.extensions().context("extensions must be a table of strings")?,
             })),
             "AWS_MSK_IAM" => Sasl::MskIam(AccessKey {
                 region: self.required("region")?,
@@ -167,10 +168,7 @@ impl Fields<'_> {
                 session_token: self.optional("session_token")?,
             }),
             _ => {
-                return Err(
-                    "mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM"
-                        .into(),
-                );
+                bail!("mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM");
             }
         })
     }
@@ -181,30 +179,30 @@ impl Fields<'_> {
     }
 
     /// Reads a boolean whose default is true.
-    fn is_enabled(&mut self, key: &str) -> Result<bool, String> {
+    fn is_enabled(&mut self, key: &str) -> Result<bool> {
         let value = self.table.remove(key).map_or(Some(true), |value| value.as_bool());
-        value.ok_or_else(|| format!("{key} must be true or false"))
+        value.with_context(|| format!("{key} must be true or false"))
     }
 
-    fn required(&mut self, key: &str) -> Result<String, String> {
-        self.optional(key)?.ok_or_else(|| format!("{key} is missing"))
+    fn required(&mut self, key: &str) -> Result<String> {
+        self.optional(key)?.with_context(|| format!("{key} is missing"))
     }
 
     /// Reads a string, `{ file = "PATH" }` or `{ env = "NAME" }`.
-    fn optional(&mut self, key: &str) -> Result<Option<String>, String> {
+    fn optional(&mut self, key: &str) -> Result<Option<String>> {
         let Some(value) = self.table.remove(key) else { return Ok(None) };
         let reference = |kind| value.as_table().filter(|table| table.len() == 1)?.get(kind)?.as_str();
         let text = if let Some(text) = value.as_str() {
             text.to_owned()
         } else if let Some(path) = reference("file") {
             read_text(&self.directory.join(path))
-                .map_err(|error| format!("cannot read the file of {key}: {error}"))?
+                .map_err(|error| anyhow!("cannot read the file of {key}: {error}"))?
         } else if let Some(name) = reference("env") {
-            std::env::var(name).map_err(|_| format!("the variable of {key} is not set"))?
+            std::env::var(name).map_err(|_| anyhow!("the variable of {key} is not set"))?
         } else {
-            return Err(format!("{key} must be a string, {{ file = \"PATH\" }} or {{ env = \"NAME\" }}"));
+            bail!("{key} must be a string, {{ file = \"PATH\" }} or {{ env = \"NAME\" }}");
         };
-        if text.is_empty() { Err(format!("{key} is empty")) } else { Ok(Some(text)) }
+        if text.is_empty() { Err(anyhow!("{key} is empty")) } else { Ok(Some(text)) }
     }
 }
 
@@ -212,7 +210,7 @@ impl Fields<'_> {
 mod tests {
     use super::*;
 
-    fn entry(lines: &str) -> Result<Entry, String> {
+    fn entry(lines: &str) -> Result<Entry> {
         parse(&format!("[old]\n{lines}"), "old", Path::new(env!("CARGO_MANIFEST_DIR")), false)
     }
 
@@ -221,7 +219,9 @@ mod tests {
         let public = |password: &str| {
             let text =
                 format!("[old]\nbrokers = ['a:1']\nmechanism = 'plain'\nuser = 'u'\npassword = {password}");
-            parse(&text, "old", Path::new(env!("CARGO_MANIFEST_DIR")), true).err()
+            parse(&text, "old", Path::new(env!("CARGO_MANIFEST_DIR")), true)
+                .err()
+                .map(|error| error.to_string())
         };
         assert!(public("'hunter2'").unwrap().contains("can read password; run chmod o-r"));
         assert_eq!(public("{ file = 'Cargo.toml' }"), None);
@@ -232,7 +232,7 @@ mod tests {
         let listed = entry("brokers = ['One.test:1', '*-a.kafka.test:2']").unwrap();
         assert!(listed.tls);
         for address in ["one.TEST:1", "b0-a.kafka.test:2"] {
-            assert_eq!(listed.check_broker(address), Ok(()));
+            listed.check_broker(address).unwrap();
         }
         for address in
             ["one.test:11", "none.test:1", "x.b-a.kafka.test:2", "b-a.kafka.test.x:2", "x:1-a.kafka.test:2"]
@@ -256,8 +256,10 @@ mod tests {
             ("password = ''", "password is empty"),
             ("", "password is missing"),
         ] {
-            let error =
-                entry(&format!("brokers = ['a:1']\nmechanism = 'plain'\nuser = 'u'\n{line}")).err().unwrap();
+            let error = entry(&format!("brokers = ['a:1']\nmechanism = 'plain'\nuser = 'u'\n{line}"))
+                .err()
+                .unwrap()
+                .to_string();
             assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
         }
     }

@@ -14,6 +14,7 @@ mod oauth;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use anyhow::{Context, Result};
 use chronik_client::{Credentials, Login, SecurityProvider, Tls};
 use chronik_util::blocking;
 use futures::future::BoxFuture;
@@ -47,7 +48,7 @@ impl NodeCredentials {
     ///
     /// # Errors
     /// The entry is invalid, or does not list one of these brokers.
-    pub async fn check(&self, brokers: &[String]) -> Result<(bool, bool), String> {
+    pub async fn check(&self, brokers: &[String]) -> Result<(bool, bool)> {
         let loaded = self.load().await?;
         brokers.iter().try_for_each(|address| loaded.entry.check_broker(address))?;
         Ok((loaded.tls.is_some(), loaded.entry.sasl.is_some()))
@@ -57,14 +58,15 @@ impl NodeCredentials {
     ///
     /// # Errors
     /// The entry is invalid.
-    pub async fn authenticates(&self) -> Result<bool, String> {
+    pub async fn authenticates(&self) -> Result<bool> {
         let loaded = self.load().await?;
         Ok(loaded.entry.sasl.is_some() || loaded.entry.certificate.is_some())
     }
 
-    async fn load(&self) -> Result<Arc<LoadedEntry>, String> {
+    async fn load(&self) -> Result<Arc<LoadedEntry>> {
         let (path, name) = (self.file.clone(), self.name.clone());
-        let entry = blocking::run(move || file::read(&path, &name)).await.ok_or("the node is stopping")??;
+        let entry =
+            blocking::run(move || file::read(&path, &name)).await.context("the node is stopping")??;
         let mut loaded = self.loaded.lock();
         if let Some(known) = loaded.as_ref().filter(|known| known.entry == entry) {
             return Ok(known.clone());
@@ -76,7 +78,7 @@ impl NodeCredentials {
 }
 
 impl SecurityProvider for NodeCredentials {
-    fn provide<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Credentials, String>> {
+    fn provide<'a>(&'a self, address: &'a str) -> BoxFuture<'a, Result<Credentials>> {
         Box::pin(async move {
             let loaded = self.load().await?;
             loaded.entry.check_broker(address)?;
@@ -86,7 +88,8 @@ impl SecurityProvider for NodeCredentials {
                     Some(Login::new(mechanism, user.clone(), password.clone())?)
                 }
                 Some(Sasl::OAuth(client)) => {
-                    Some(Login::bearer(&loaded.tokens.token(|| client.request()).await?, &client.extensions)?)
+                    let token = loaded.tokens.token(|| client.request()).await.map_err(anyhow::Error::msg)?;
+                    Some(Login::bearer(&token, &client.extensions)?)
                 }
                 Some(Sasl::MskIam(key)) => Some(Login::bearer(&key.token(jiff::Timestamp::now()), &[])?),
             };

@@ -134,7 +134,7 @@ impl Source {
         connection: &Connection,
         cluster: Option<String>,
         dialer: Option<Dialer>,
-    ) -> Result<Self, String> {
+    ) -> anyhow::Result<Self> {
         let identity =
             connection.identity.as_ref().map(|(certificate, key)| (certificate.as_str(), key.as_str()));
         let uses_tls = connection.tls && connection.credentials.is_none();

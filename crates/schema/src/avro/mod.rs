@@ -4,6 +4,7 @@ mod names;
 mod render;
 mod simplify;
 
+use anyhow::{Context, Result, anyhow, bail};
 use apache_avro::Schema;
 use apache_avro::error::Details;
 use apache_avro::reader::datum::GenericDatumReader;
@@ -44,7 +45,7 @@ struct Reader<'s> {
 }
 
 impl Avro {
-    pub fn compile(sources: &[Source]) -> Result<Self, String> {
+    pub fn compile(sources: &[Source]) -> Result<Self> {
         // These settings are process-wide, and fixed by their first use.
         names::accept_all();
         apache_avro::util::max_allocation_bytes(MAX_ALLOCATION);
@@ -52,7 +53,7 @@ impl Avro {
 
         let (mut simplifier, mut fields) = (Simplifier::default(), Vec::new());
         for (index, source) in sources.iter().enumerate() {
-            let mut schema: Value = serde_json::from_str(&source.text).map_err(|error| error.to_string())?;
+            let mut schema: Value = serde_json::from_str(&source.text)?;
             simplifier.simplify(&mut schema, 1)?;
             fields.push(json!({"name": format!("source{index}"), "type": schema}));
         }
@@ -77,19 +78,19 @@ impl Avro {
         let Reader { root, resolved, datum } = self.compiled.borrow_reader();
         let value = datum.read_value(&mut payload).map_err(describe)?;
         if !payload.is_empty() {
-            return Err("it is longer than its schema says".into());
+            bail!("it is longer than its schema says");
         }
         Renderer { names: resolved.get_names() }.value(value, root, None, json)
     }
 }
 
 impl<'s> Reader<'s> {
-    fn new(sources: &'s Schema) -> Result<Self, String> {
+    fn new(sources: &'s Schema) -> Result<Self> {
         let root = match sources {
             Schema::Record(record) => record.fields.last().map(|field| &field.schema),
             _ => None,
         };
-        let root = root.ok_or("it is empty")?;
+        let root = root.context("it is empty")?;
         let resolve = || ResolvedSchema::new(sources).map_err(describe);
         let datum = GenericDatumReader::builder(root).resolved_writer_schemata(resolve()?).build();
         Ok(Self { root, resolved: resolve()?, datum: datum.map_err(describe)? })
@@ -102,10 +103,10 @@ fn is_bytes(schema: &Value) -> bool {
 }
 
 /// The library's own text for its limits recommends calling its functions.
-fn describe(error: apache_avro::Error) -> String {
+fn describe(error: apache_avro::Error) -> anyhow::Error {
     match error.details() {
-        Details::MemoryAllocation { .. } => format!("it needs more than {} MiB", MAX_ALLOCATION >> 20),
-        Details::DecodeRecursionLimit { .. } => format!("it is nested more than {MAX_DEPTH} levels deep"),
+        Details::MemoryAllocation { .. } => anyhow!("it needs more than {} MiB", MAX_ALLOCATION >> 20),
+        Details::DecodeRecursionLimit { .. } => anyhow!("it is nested more than {MAX_DEPTH} levels deep"),
         Details::ReadBoolean(_)
         | Details::ReadBytes(_)
         | Details::ReadString(_)
@@ -113,7 +114,7 @@ fn describe(error: apache_avro::Error) -> String {
         | Details::ReadFloat(_)
         | Details::ReadDuration(_)
         | Details::ReadFixed(..)
-        | Details::ReadVariableIntegerBytes(_) => "it is shorter than its schema says".into(),
-        _ => error.to_string(),
+        | Details::ReadVariableIntegerBytes(_) => anyhow!("it is shorter than its schema says"),
+        _ => error.into(),
     }
 }

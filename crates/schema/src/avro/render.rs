@@ -1,5 +1,6 @@
 //! Writes an Avro value as JSON. A union is written as its value, without the name of the branch.
 
+use anyhow::{Context, anyhow};
 use apache_avro::Schema;
 use apache_avro::schema::{NamesRef, NamespaceRef};
 use apache_avro::types::Value;
@@ -23,11 +24,11 @@ impl Renderer<'_> {
         match (value, schema) {
             (value, Schema::Ref { name }) => {
                 let name = name.fully_qualified_name(namespace);
-                let schema = self.names.get(&name).ok_or("it uses a type that is not defined")?;
+                let schema = self.names.get(&name).context("it uses a type that is not defined")?;
                 self.value(value, schema, name.namespace(), json)
             }
             (Value::Union(index, value), Schema::Union(union)) => {
-                let branch = union.variants().get(index as usize).ok_or("a union has no such branch")?;
+                let branch = union.variants().get(index as usize).context("a union has no such branch")?;
                 self.value(*value, branch, namespace, json)
             }
             (Value::Record(values), Schema::Record(record)) => json.object(|json| {
@@ -91,7 +92,7 @@ fn scalar(value: Value, json: &mut Json) -> Outcome {
             json.key("milliseconds")?.scalar(u32::from(duration.millis()))
         }),
         Value::Union(..) | Value::Record(_) | Value::Array(_) | Value::Map(_) | Value::Decimal(_) => {
-            Err("a value does not match its type".into())
+            Err(anyhow!("a value does not match its type"))
         }
     }
 }

@@ -3,6 +3,7 @@
 //! The library copies a type for each of its aliases and for each record around it. It also rejects defaults of the wrong
 //! type, which older Java clients have registered.
 
+use anyhow::{Result, bail};
 use serde_json::Value;
 
 use crate::schema::check_name;
@@ -20,11 +21,11 @@ pub(super) struct Simplifier {
 
 impl Simplifier {
     /// Simplifies a type or a field that is inside `depth` records. `serde_json` has limited the recursion.
-    pub fn simplify(&mut self, schema: &mut Value, depth: usize) -> Result<(), String> {
+    pub fn simplify(&mut self, schema: &mut Value, depth: usize) -> Result<()> {
         self.nodes += 1;
         self.copies += depth;
         if self.copies > MAX_COPIES {
-            return Err("it has too many types and fields".into());
+            bail!("it has too many types and fields");
         }
         match schema {
             Value::String(name) => check_name(name),

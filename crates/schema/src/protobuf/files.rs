@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_util::text_file;
 use prost::Message;
 use prost_reflect::FileDescriptor;
@@ -44,9 +45,9 @@ struct Loader {
 }
 
 /// Links the files. Returns the first of them; for a descriptor set, its last file.
-pub(super) fn load(paths: &[PathBuf], import_paths: &[PathBuf]) -> Result<FileDescriptor, String> {
+pub(super) fn load(paths: &[PathBuf], import_paths: &[PathBuf]) -> Result<FileDescriptor> {
     if let Some(path) = import_paths.iter().find(|path| !path.is_dir()) {
-        return Err(format!("--proto-path {} is not a directory; check the path", path.display()));
+        bail!("--proto-path {} is not a directory; check the path", path.display());
     }
     let own = paths.iter().filter_map(|path| path.parent()).map(Path::to_path_buf);
     let mut loader = Loader {
@@ -71,21 +72,17 @@ pub(super) fn load(paths: &[PathBuf], import_paths: &[PathBuf]) -> Result<FileDe
     }
     let first = roots.first().and_then(|root| loader.linked.get(root));
     let first = first.and_then(|index| loader.linker.pool.files().nth(*index));
-    first.ok_or_else(|| "the files have only built-in types; pass your own schema with --proto".into())
+    first.context("the files have only built-in types; pass your own schema with --proto")
 }
 
 impl Loader {
     /// Returns the names of the files in a descriptor set.
-    fn read_set(&mut self, path: &Path) -> Result<Vec<String>, String> {
+    fn read_set(&mut self, path: &Path) -> Result<Vec<String>> {
         let set = FileDescriptorSet::decode(self.read(path)?.as_slice()).ok();
         let set = set.filter(|set| !set.file.is_empty() && set.file.iter().all(|file| file.name.is_some()));
-        let set = set.ok_or_else(|| {
-            format!(
-                "{} is not a descriptor set; write one with protoc --include_imports --descriptor_set_out, or pass a \
+        let set = set.with_context(|| format!("{} is not a descriptor set; write one with protoc --include_imports --descriptor_set_out, or pass a \
                  file whose name ends in .proto",
-                path.display()
-            )
-        })?;
+                path.display()))?;
         let mut names = Vec::new();
         for file in set.file.into_iter().filter(|file| !is_built_in(file.name())) {
             names.push(file.name().to_owned());
@@ -95,7 +92,7 @@ impl Loader {
     }
 
     /// Links a file after its imports. [`MAX_FILES`] limits the recursion.
-    fn link(&mut self, location: &Location) -> Result<(), String> {
+    fn link(&mut self, location: &Location) -> Result<()> {
         if self.linked.contains_key(location) {
             return Ok(());
         }
@@ -104,12 +101,10 @@ impl Loader {
             Location::Set(name) => name.clone(),
         };
         if !self.open.insert(location.clone()) {
-            return Err(format!("{name} imports itself, directly or through other files; remove the cycle"));
+            bail!("{name} imports itself, directly or through other files; remove the cycle");
         }
         if self.open.len() + self.linked.len() > MAX_FILES {
-            return Err(format!(
-                "the schema has more than {MAX_FILES} files; pass only those that the records need"
-            ));
+            bail!("the schema has more than {MAX_FILES} files; pass only those that the records need");
         }
         let file = match location {
             Location::Disk(path) => self.parse(path)?,
@@ -123,11 +118,11 @@ impl Loader {
         }
         let index = self.linker.pool.files().len();
         self.linker.add(file).map_err(|error| match &self.missing {
-            Some((import, importer)) => format!(
+            Some((import, importer)) => anyhow!(
                 "{name}: {error}; the import \"{import}\" of {importer} was not found: pass the directory that has it \
                  with --proto-path"
             ),
-            None => format!("{name}: {error}"),
+            None => anyhow!("{name}: {error}"),
         })?;
         self.open.remove(location);
         self.linked.insert(location.clone(), index);
@@ -143,7 +138,7 @@ impl Loader {
         path.canonicalize().ok().map(Location::Disk)
     }
 
-    fn parse(&mut self, path: &Path) -> Result<FileDescriptorProto, String> {
+    fn parse(&mut self, path: &Path) -> Result<FileDescriptorProto> {
         let bytes = self.read(path)?;
         // protoc accepts comments in other encodings.
         let text = text_file::decode(&bytes).text;
@@ -163,16 +158,16 @@ impl Loader {
             };
             let line =
                 error.span().map(|_| format!(":{}", before.matches('\n').count() + 1)).unwrap_or_default();
-            format!("{}{line}: {cause}", path.display())
+            anyhow!("{}{line}: {cause}", path.display())
         })
     }
 
-    fn read(&mut self, path: &Path) -> Result<Vec<u8>, String> {
+    fn read(&mut self, path: &Path) -> Result<Vec<u8>> {
         let mut bytes = Vec::new();
         let read =
             File::open(path).and_then(|file| file.take(self.remaining_bytes + 1).read_to_end(&mut bytes));
         let length = read.map_err(|error| unreadable(path, &error))?;
-        self.remaining_bytes = self.remaining_bytes.checked_sub(length as u64).ok_or_else(|| {
+        self.remaining_bytes = self.remaining_bytes.checked_sub(length as u64).with_context(|| {
             format!(
                 "with {}, the files exceed {} MiB; pass only those that the records need",
                 path.display(),
@@ -183,6 +178,6 @@ impl Loader {
     }
 }
 
-fn unreadable(path: &Path, error: &std::io::Error) -> String {
-    format!("cannot read {}: {}", path.display(), text_file::explain(error))
+fn unreadable(path: &Path, error: &std::io::Error) -> anyhow::Error {
+    anyhow!("cannot read {}: {}", path.display(), text_file::explain(error))
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_util::nearest;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
@@ -42,7 +43,7 @@ pub(crate) struct LocalSchemas {
 }
 
 impl LocalSchemas {
-    pub fn load(ProtoFiles { files, import_paths, messages }: ProtoFiles) -> Result<Self, String> {
+    pub fn load(ProtoFiles { files, import_paths, messages }: ProtoFiles) -> Result<Self> {
         let file = files::load(&files, &import_paths)?;
         let schema = |root| Arc::new(Schema::Protobuf(Protobuf { root, bytes: 0 }));
         let mut chosen: Vec<(MessageChoice, _)> = Vec::new();
@@ -51,9 +52,7 @@ impl LocalSchemas {
                 chosen.iter().find(|(it, _)| it.topic == choice.topic && it.field == choice.field)
             {
                 let (first, second) = (&other.name, &choice.name);
-                return Err(format!(
-                    "{first} and {second} are given for the same records; write TOPIC=NAME for each topic"
-                ));
+                bail!("{first} and {second} are given for the same records; write TOPIC=NAME for each topic");
             }
             let message = find(file.parent_pool(), &choice.name)?;
             chosen.push((choice, schema(Root::Message(message))));
@@ -74,7 +73,7 @@ impl LocalSchemas {
     }
 }
 
-fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor, String> {
+fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor> {
     let name = name.trim_start_matches('.');
     if let Some(message) = pool.get_message_by_name(name).filter(|message| !message.is_map_entry()) {
         return Ok(message);
@@ -95,9 +94,9 @@ fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor, String> 
                 None if own.is_empty() => "they define none".to_owned(),
                 None => format!("they have {}", listed(&own)),
             };
-            Err(format!("the Protobuf files have no message {name}; {remedy}"))
+            Err(anyhow!("the Protobuf files have no message {name}; {remedy}"))
         }
-        _ => Err(format!("several messages are named {name}; use one of {}", listed(&fitting))),
+        _ => Err(anyhow!("several messages are named {name}; use one of {}", listed(&fitting))),
     }
 }
 

@@ -7,6 +7,7 @@ mod simplify;
 
 use std::sync::LazyLock;
 
+use anyhow::{Context, Result, anyhow, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use prost::Message;
@@ -24,15 +25,15 @@ const BUILT_IN_BYTES: usize = 512 << 10;
 const MAX_INDEXES: usize = 100;
 
 /// The types that schemas use without a reference, because Confluent's registry has them built in.
-static BUILT_IN: LazyLock<Result<DescriptorPool, String>> = LazyLock::new(|| {
+static BUILT_IN: LazyLock<Result<DescriptorPool>> = LazyLock::new(|| {
     let mut pool = DescriptorPool::global();
     let files = [
         ("google/type", include_str!("google_type.proto")),
         ("confluent/type", include_str!("confluent_type.proto")),
     ];
     for (name, text) in files {
-        let file = protox_parse::parse(name, text).map_err(|error| error.to_string())?;
-        pool.add_file_descriptor_proto(file).map_err(|error| error.to_string())?;
+        let file = protox_parse::parse(name, text)?;
+        pool.add_file_descriptor_proto(file)?;
     }
     Ok(pool)
 });
@@ -48,16 +49,19 @@ struct Linker {
 }
 
 impl Linker {
-    fn new() -> Result<Self, String> {
-        Ok(Self { pool: BUILT_IN.clone()?, simplifier: Simplifier::default() })
+    fn new() -> Result<Self> {
+        Ok(Self {
+            pool: BUILT_IN.as_ref().map_err(|error| anyhow!("{error}"))?.clone(),
+            simplifier: Simplifier::default(),
+        })
     }
 
-    fn add(&mut self, mut file: FileDescriptorProto) -> Result<(), String> {
+    fn add(&mut self, mut file: FileDescriptorProto) -> Result<()> {
         self.simplifier.file(&mut file)?;
         // Each file sees all earlier ones. An import that only options need may then be missing.
         file.name = Some(format!("source{}", self.pool.files().len()));
         file.dependency = self.pool.files().map(|file| file.name().to_owned()).collect();
-        self.pool.add_file_descriptor_proto(file).map_err(|error| error.to_string())
+        Ok(self.pool.add_file_descriptor_proto(file)?)
     }
 }
 
@@ -75,16 +79,16 @@ pub(crate) struct Protobuf {
 }
 
 impl Protobuf {
-    pub fn compile(sources: &[Source]) -> Result<Self, String> {
+    pub fn compile(sources: &[Source]) -> Result<Self> {
         let mut linker = Linker::new()?;
         for source in sources {
-            let in_file = |error: String| match source.name.as_str() {
+            let in_file = |error| match source.name.as_str() {
                 "" => error,
-                name => format!("{name}: {error}"),
+                name => anyhow!("{name}: {error}"),
             };
             parse(&source.text).and_then(|file| linker.add(file)).map_err(in_file)?;
         }
-        let file = linker.pool.files().last().ok_or("it is empty")?;
+        let file = linker.pool.files().last().context("it is empty")?;
         Ok(Self { root: Root::File(file), bytes: BUILT_IN_BYTES + linker.simplifier.bytes() })
     }
 
@@ -92,23 +96,23 @@ impl Protobuf {
         let indexes =
             framed.id.map(|_| message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload)));
         let indexes =
-            indexes.map(|indexes| indexes.ok_or("its message indexes are not valid")).transpose()?;
+            indexes.map(|indexes| indexes.context("its message indexes are not valid")).transpose()?;
         let descriptor = match (&self.root, indexes) {
             (Root::Message(message), _) => message.clone(),
             (Root::File(file), Some(indexes)) => message_at(file, &indexes)
-                .ok_or_else(|| format!("the schema has no message at index {indexes:?}"))?,
+                .with_context(|| format!("the schema has no message at index {indexes:?}"))?,
             (Root::File(file), None) if file.messages().next().is_none() => {
-                return Err("the Protobuf file defines no message; pass one that does".into());
+                bail!("the Protobuf file defines no message; pass one that does");
             }
             (Root::File(file), None) => file
                 .messages()
                 .next()
                 .filter(|_| file.messages().len() == 1)
-                .ok_or("its message type is unknown; pass --proto-message")?,
+                .context("its message type is unknown; pass --proto-message")?,
         };
         // With `Bytes`, a message inside `Any` is not copied at each level.
         let message = DynamicMessage::decode(descriptor, framed.payload);
-        render::message(&message.map_err(|error| error.to_string())?, json)
+        render::message(&message?, json)
     }
 }
 
@@ -120,11 +124,11 @@ fn message_at(file: &FileDescriptor, indexes: &[usize]) -> Option<MessageDescrip
 }
 
 /// Parses `.proto` text, or the base64 descriptor that some clients register and some registries return as it is.
-fn parse(text: &str) -> Result<FileDescriptorProto, String> {
+fn parse(text: &str) -> Result<FileDescriptorProto> {
     if let Ok(bytes) = BASE64_STANDARD.decode(text) {
-        return FileDescriptorProto::decode(bytes.as_slice()).map_err(|error| error.to_string());
+        return Ok(FileDescriptorProto::decode(bytes.as_slice())?);
     }
-    parse_text(text).map_err(|error| error.to_string())
+    Ok(parse_text(text)?)
 }
 
 fn parse_text(text: &str) -> Result<FileDescriptorProto, protox_parse::ParseError> {

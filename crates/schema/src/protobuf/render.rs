@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use anyhow::{Context, Result};
 use num_bigint::BigInt;
 use prost_reflect::{DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
 
@@ -74,7 +75,7 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
         Value::Message(nested) => message(nested, json),
         Value::List(items) => json.array(|json| items.iter().try_for_each(|item| value(item, kind, json))),
         Value::Map(entries) => json.object(|json| {
-            let kind = kind.as_message().ok_or("a map has no entry type")?.map_entry_value_field().kind();
+            let kind = kind.as_message().context("a map has no entry type")?.map_entry_value_field().kind();
             let sorted: BTreeMap<_, _> = entries.iter().collect();
             sorted.into_iter().try_for_each(|(key, found)| value(found, &kind, json.key(&map_key(key))?))
         }),
@@ -93,12 +94,15 @@ fn map_key(key: &MapKey) -> String {
 }
 
 /// Reads a field of a well-known type.
-fn get<T>(message: &DynamicMessage, name: &str, read: impl FnOnce(&Value) -> Option<T>) -> Result<T, String> {
-    message.get_field_by_name(name).and_then(|found| read(&found)).ok_or_else(|| format!("{name} is missing"))
+fn get<T>(message: &DynamicMessage, name: &str, read: impl FnOnce(&Value) -> Option<T>) -> Result<T> {
+    message
+        .get_field_by_name(name)
+        .and_then(|found| read(&found))
+        .with_context(|| format!("{name} is missing"))
 }
 
 fn wrapper(message: &DynamicMessage, json: &mut Json) -> Outcome {
-    let field = message.descriptor().get_field(1).ok_or("a wrapper has no field")?;
+    let field = message.descriptor().get_field(1).context("a wrapper has no field")?;
     value(&message.get_field(&field), &field.kind(), json)
 }
 
@@ -109,7 +113,7 @@ fn struct_value(message: &DynamicMessage, json: &mut Json) -> Outcome {
     }
 }
 
-fn nanoseconds(message: &DynamicMessage) -> Result<i128, String> {
+fn nanoseconds(message: &DynamicMessage) -> Result<i128> {
     let (seconds, nanos) = (get(message, "seconds", Value::as_i64)?, get(message, "nanos", Value::as_i32)?);
     Ok(i128::from(seconds) * SECOND + i128::from(nanos))
 }

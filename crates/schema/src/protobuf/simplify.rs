@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 
+use anyhow::{Result, anyhow, bail};
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, EnumOptions, FieldDescriptorProto, FileDescriptorProto,
@@ -26,11 +27,11 @@ pub(super) struct Simplifier {
 }
 
 impl Simplifier {
-    pub fn file(&mut self, file: &mut FileDescriptorProto) -> Result<(), String> {
+    pub fn file(&mut self, file: &mut FileDescriptorProto) -> Result<()> {
         match file.syntax() {
             "" => file.syntax = None,
             "proto2" | "proto3" => {}
-            _ => return Err("only proto2 and proto3 are supported, not editions".into()),
+            _ => bail!("only proto2 and proto3 are supported, not editions"),
         }
         self.count(file.package())?;
         (file.options, file.source_code_info) = (None, None);
@@ -48,11 +49,11 @@ impl Simplifier {
     }
 
     /// `scope` is the length of the enclosing names. Both parsers have limited the recursion.
-    fn message(&mut self, message: &mut DescriptorProto, scope: usize) -> Result<(), String> {
+    fn message(&mut self, message: &mut DescriptorProto, scope: usize) -> Result<()> {
         self.count(message.name())?;
         let scope = scope + 1 + message.name().len();
         if scope > MAX_QUALIFIED_NAME {
-            return Err(format!("a qualified name is longer than {MAX_QUALIFIED_NAME} bytes"));
+            bail!("a qualified name is longer than {MAX_QUALIFIED_NAME} bytes");
         }
         if message.options.take().is_some_and(|options| is_map_entry(&options)) {
             check_map_entry(message)?;
@@ -75,18 +76,18 @@ impl Simplifier {
         message.nested_type.iter_mut().try_for_each(|nested| self.message(nested, scope))
     }
 
-    fn extensions(&mut self, extensions: &mut Vec<FieldDescriptorProto>) -> Result<(), String> {
+    fn extensions(&mut self, extensions: &mut Vec<FieldDescriptorProto>) -> Result<()> {
         extensions.retain(|field| !field.extendee().trim_start_matches('.').starts_with("google.protobuf."));
         extensions.iter_mut().try_for_each(|field| self.field(field))
     }
 
-    fn field(&mut self, field: &mut FieldDescriptorProto) -> Result<(), String> {
+    fn field(&mut self, field: &mut FieldDescriptorProto) -> Result<()> {
         // A reader accepts repeated fields packed or not, and a field with a default is shown only if it is present.
         (field.options, field.default_value, field.json_name) = (None, None, None);
         self.count(field.name())
     }
 
-    fn enumeration(&mut self, enumeration: &mut EnumDescriptorProto) -> Result<(), String> {
+    fn enumeration(&mut self, enumeration: &mut EnumDescriptorProto) -> Result<()> {
         enumeration.options = Some(EnumOptions { allow_alias: Some(true), ..EnumOptions::default() });
         enumeration.reserved_range.clear();
         enumeration.reserved_name.clear();
@@ -97,10 +98,10 @@ impl Simplifier {
         self.count(enumeration.name())
     }
 
-    fn count(&mut self, name: &str) -> Result<(), String> {
+    fn count(&mut self, name: &str) -> Result<()> {
         self.nodes += 1;
         if self.nodes > MAX_NODES {
-            return Err("it has too many types and fields".into());
+            bail!("it has too many types and fields");
         }
         check_name(name)
     }
@@ -128,7 +129,7 @@ fn is_map_entry(options: &MessageOptions) -> bool {
         })
 }
 
-fn check_map_entry(entry: &DescriptorProto) -> Result<(), String> {
+fn check_map_entry(entry: &DescriptorProto) -> Result<()> {
     let is_single =
         |field: &FieldDescriptorProto, number| field.number() == number && field.label() != Label::Repeated;
     let is_key = |field: &FieldDescriptorProto| {
@@ -138,6 +139,6 @@ fn check_map_entry(entry: &DescriptorProto) -> Result<(), String> {
     };
     match &*entry.field {
         [key, value] if is_single(key, 1) && is_key(key) && is_single(value, 2) => Ok(()),
-        _ => Err(format!("{} is not a valid map entry", entry.name())),
+        _ => Err(anyhow!("{} is not a valid map entry", entry.name())),
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use anyhow::{Result, anyhow, bail};
 use serde::Deserializer;
 use serde::de::{MapAccess, Visitor};
 use serde_json::value::RawValue;
@@ -14,7 +15,7 @@ use crate::Format;
 const MAX_DEPTH: usize = 128;
 
 /// Whether any value at the condition's path meets it.
-pub(super) fn meets(condition: &Condition, json: &RawValue, format: Format) -> Result<bool, String> {
+pub(super) fn meets(condition: &Condition, json: &RawValue, format: Format) -> Result<bool> {
     Descent { condition, format }.meets(json.get(), &condition.path, 0)
 }
 
@@ -24,11 +25,11 @@ struct Descent<'a> {
 }
 
 impl Descent<'_> {
-    fn meets(&self, json: &str, path: &[String], depth: usize) -> Result<bool, String> {
+    fn meets(&self, json: &str, path: &[String], depth: usize) -> Result<bool> {
         if depth > MAX_DEPTH {
-            return Err(format!("the value is nested more than {MAX_DEPTH} levels deep"));
+            bail!("the value is nested more than {MAX_DEPTH} levels deep");
         }
-        let invalid = |_| "the value has an invalid escape sequence".to_owned();
+        let invalid = |_| anyhow!("the value has an invalid escape sequence");
         let found = match (json.as_bytes().first(), path.split_first()) {
             (Some(b'['), first) => {
                 let elements: Vec<&RawValue> = serde_json::from_str(json).map_err(invalid)?;
@@ -57,7 +58,7 @@ impl Descent<'_> {
         values: impl IntoIterator<Item = &'j RawValue>,
         path: &[String],
         depth: usize,
-    ) -> Result<bool, String> {
+    ) -> Result<bool> {
         let mut outcome = Ok(false);
         for value in values {
             match self.meets(value.get(), path, depth + 1) {

@@ -10,6 +10,7 @@ mod syntax;
 
 use std::fmt;
 
+use anyhow::anyhow;
 use chronik_log::{JsonField, RecordHeader};
 use serde_json::value::RawValue;
 
@@ -132,7 +133,7 @@ fn meets_all(conditions: &[Condition], json: &RawValue, format: Format) -> Resul
             Ok(false) => return Ok(false),
             Err(why) => {
                 outcome =
-                    outcome.and(Err(NotCompared::Failed(crate::reason(&format!("{condition}: {why}")))));
+                    outcome.and(Err(NotCompared::Failed(crate::reason(&anyhow!("{condition}: {why}")))));
             }
         }
     }

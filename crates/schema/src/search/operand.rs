@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use anyhow::{Context, Result, anyhow, bail};
 use jiff::civil::{Time, date};
 use jiff::fmt::temporal::Pieces;
 
@@ -53,7 +54,7 @@ impl Operand {
         self.kind == Kind::Text && begins_with_date(&self.text)
     }
 
-    pub fn is_met(&self, operator: Operator, found: &FieldValue<'_>, format: Format) -> Result<bool, String> {
+    pub fn is_met(&self, operator: Operator, found: &FieldValue<'_>, format: Format) -> Result<bool> {
         let is_wanted = match operator {
             Operator::Present => return Ok(true),
             Operator::Equal => return self.equals(found, format),
@@ -67,7 +68,7 @@ impl Operand {
     }
 
     /// A string of JSON equals only the same text, as on the nodes.
-    fn equals(&self, found: &FieldValue<'_>, format: Format) -> Result<bool, String> {
+    fn equals(&self, found: &FieldValue<'_>, format: Format) -> Result<bool> {
         Ok(match (found, &self.kind) {
             (FieldValue::Null, _) => self.text == "null",
             (FieldValue::Boolean(text), _) => self.text == *text,
@@ -81,7 +82,7 @@ impl Operand {
                     && self.text.starts_with(|first: char| first.is_ascii_digit())
                     && instant(text).is_some() =>
             {
-                return Err(NOT_A_TIME.to_owned());
+                bail!(NOT_A_TIME);
             }
             (FieldValue::String(text), _) => self.text == *text,
             (FieldValue::Number(_) | FieldValue::Object, _) => false,
@@ -89,14 +90,14 @@ impl Operand {
     }
 
     /// Compares the field with the operand. Null and NaN are neither less nor greater than anything.
-    fn order(&self, found: &FieldValue<'_>) -> Result<Option<Ordering>, String> {
-        let mismatch = |why: &str| Err(why.to_owned());
+    fn order(&self, found: &FieldValue<'_>) -> Result<Option<Ordering>> {
+        let mismatch = |why: &'static str| Err(anyhow!(why));
         let ordering = match (found, &self.kind) {
             (FieldValue::Null, _) => return Ok(None),
             (FieldValue::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
             (FieldValue::Object, _) => return mismatch("the field is an object; name one of its members"),
             (FieldValue::Number(text), Kind::Number(wanted)) => {
-                Number::parse(text).ok_or("the field's exponent is too large")?.compare(wanted)
+                Number::parse(text).context("the field's exponent is too large")?.compare(wanted)
             }
             (FieldValue::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
             (FieldValue::String(text), Kind::Text | Kind::Number(_)) if instant(text).is_some() => {
@@ -112,7 +113,7 @@ impl Operand {
                 }
             },
             (FieldValue::String(text), Kind::Time(wanted)) => instant(text)
-                .ok_or(r"the field is not a time; to compare text, write \ before the value")?
+                .context(r"the field is not a time; to compare text, write \ before the value")?
                 .cmp(wanted),
             (FieldValue::String(text), Kind::Text | Kind::Literal) => text.cmp(&self.text),
         };

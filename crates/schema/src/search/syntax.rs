@@ -4,6 +4,7 @@
 
 use std::str::FromStr;
 
+use anyhow::{Result, anyhow, bail};
 use serde_json::Value;
 
 use super::operand::Operand;
@@ -26,10 +27,10 @@ const ALL: &Operators = &[
 ];
 
 impl FromStr for Condition {
-    type Err = String;
+    type Err = anyhow::Error;
 
     /// A text that is valid as `PATH=VALUE` is read as that, so a name before `=` may contain `<` and `>`.
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self> {
         let (path, operator, value) = split(text, EQUALITY).or_else(|_| split(text, ALL))?;
         let operand = if operator == Operator::Equal { Operand::new(value) } else { compared(value)? };
         Ok(Self { text: text.to_owned(), path, operator, operand })
@@ -37,7 +38,7 @@ impl FromStr for Condition {
 }
 
 /// Reads the value after an operator other than `=`. A misread one would match records, so doubt is an error.
-fn compared(value: &str) -> Result<Operand, String> {
+fn compared(value: &str) -> Result<Operand> {
     if let Some(literal) = value.strip_prefix('\\') {
         return Ok(Operand::literal(literal));
     }
@@ -48,11 +49,11 @@ fn compared(value: &str) -> Result<Operand, String> {
         None if operand.is_invalid_time() => "write a time like 2024-02-29 or 2024-02-29T08:00:00+01:00",
         None => return Ok(operand),
     };
-    Err(format!(r"{why}; write \ before the value to take it literally"))
+    Err(anyhow!(r"{why}; write \ before the value to take it literally"))
 }
 
 /// Splits a condition. A backslash makes the next character of the path part of a name.
-fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Operator, &'t str), String> {
+fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Operator, &'t str)> {
     let rest = text.strip_prefix('$').filter(|rest| rest.starts_with(['.', '['])).unwrap_or(text);
     let mut rest = rest.strip_prefix('.').unwrap_or(rest);
     let (mut path, mut follows_wildcard) = (Vec::new(), false);
@@ -63,7 +64,7 @@ fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Opera
         };
         // The index would apply to the outer array.
         if follows_wildcard && step.as_ref().is_some_and(|step| step.parse::<usize>().is_ok()) {
-            return Err("an index cannot follow [*]; give both indexes, or neither".into());
+            bail!("an index cannot follow [*]; give both indexes, or neither");
         }
         follows_wildcard = step.is_none();
         path.extend(step);
@@ -73,7 +74,7 @@ fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Opera
         rest = match after.chars().next() {
             Some('.') => &after[1..],
             Some('[') => after,
-            _ => return Err(format!("an operator must follow the path; {USAGE}")),
+            _ => bail!("an operator must follow the path; {USAGE}"),
         };
     }
 }
@@ -84,7 +85,7 @@ fn operator<'t>(text: &'t str, operators: &Operators) -> Option<(Operator, &'t s
 }
 
 /// Splits `text` after the name that it begins with.
-fn name<'t>(text: &'t str, operators: &Operators) -> Result<(String, &'t str), String> {
+fn name<'t>(text: &'t str, operators: &Operators) -> Result<(String, &'t str)> {
     let (mut name, mut last_unescaped) = (String::new(), None);
     let mut letters = text.chars();
     while !letters.as_str().starts_with(['.', '[']) && operator(letters.as_str(), operators).is_none() {
@@ -92,42 +93,39 @@ fn name<'t>(text: &'t str, operators: &Operators) -> Result<(String, &'t str), S
         last_unescaped = Some(letter).filter(|letter| *letter != '\\');
         match letter {
             '\\' => name.extend(letters.next()),
-            ']' => return Err(r"] has no opening [; write \] if it is part of a name".into()),
+            ']' => bail!(r"] has no opening [; write \] if it is part of a name"),
             _ => name.push(letter),
         }
     }
     let rest = letters.as_str();
     match last_unescaped {
-        _ if name.is_empty() => Err(format!("a name in the path is empty; {USAGE}")),
-        Some('*') if name == "*" => {
-            Err(r"names have no wildcards; use [*] for any element of an array, or \* for the name *".into())
-        }
-        Some(' ') if operator(rest, operators).is_some() => Err(
+        _ if name.is_empty() => Err(anyhow!("a name in the path is empty; {USAGE}")),
+        Some('*') if name == "*" => Err(anyhow!(
+            r"names have no wildcards; use [*] for any element of an array, or \* for the name *"
+        )),
+        Some(' ') if operator(rest, operators).is_some() => Err(anyhow!(
             "remove the space before the operator, or put a backslash before it if it is part of the name"
-                .into(),
-        ),
+        )),
         Some(last) if rest.starts_with('=') && BEFORE_EQUALS.contains(&last) => {
-            Err(format!(r"{last}= is not supported; write \{last} if it is part of the name"))
+            Err(anyhow!(r"{last}= is not supported; write \{last} if it is part of the name"))
         }
         _ => Ok((name, rest)),
     }
 }
 
 /// Splits the text that follows a `[` after its `]`. Returns the index or quoted name; `None` for any element.
-fn subscript(text: &str) -> Result<(Option<String>, &str), String> {
-    let unclosed = || r"[ is not closed; write \[ if it is part of a name".to_owned();
+fn subscript(text: &str) -> Result<(Option<String>, &str)> {
+    let unclosed = || anyhow!(r"[ is not closed; write \[ if it is part of a name");
     if let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first)) {
         let (name, rest) = text[1..].split_once(&format!("{quote}]")).ok_or_else(unclosed)?;
         if name.contains([quote, '\\']) {
-            return Err("brackets take one quoted name, without quotes or backslashes in it".into());
+            bail!("brackets take one quoted name, without quotes or backslashes in it");
         }
         return Ok((Some(name.to_owned()), rest));
     }
     match text.split_once(']').ok_or_else(unclosed)? {
         ("" | "*", rest) => Ok((None, rest)),
-        (index, rest) => index.parse::<u32>().map(|index| (Some(index.to_string()), rest)).map_err(|_| {
-            r"brackets take an index from 0, * or a quoted name; write \[ and \] if they are part of a name".into()
-        }),
+        (index, rest) => index.parse::<u32>().map(|index| (Some(index.to_string()), rest)).map_err(|_| anyhow!(r"brackets take an index from 0, * or a quoted name; write \[ and \] if they are part of a name")),
     }
 }
 

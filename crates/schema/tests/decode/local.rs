@@ -19,7 +19,7 @@ const PAYLOAD: &[u8] = b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x05\x0
 const JSON: &str = r#"{"id":"18446744073709551615","customer":{"name":"Ada"},"at":"1970-01-01T00:01:00Z"}"#;
 
 /// Writes the files, and loads the first. `include` is an import path. A message is `[TOPIC=]NAME`, or `key:NAME`.
-fn load(files: &[(&str, &[u8])], messages: &[&str]) -> Result<Decoder, String> {
+fn load(files: &[(&str, &[u8])], messages: &[&str]) -> anyhow::Result<Decoder> {
     let directory = tempfile::tempdir().unwrap();
     let include = directory.path().join("include");
     std::fs::create_dir(&include).unwrap();
@@ -39,7 +39,7 @@ fn load(files: &[(&str, &[u8])], messages: &[&str]) -> Result<Decoder, String> {
     Decoder::new(None, Some(ProtoFiles { files, import_paths: vec![include], messages }))
 }
 
-fn shop(messages: &[&str]) -> Result<Decoder, String> {
+fn shop(messages: &[&str]) -> anyhow::Result<Decoder> {
     load(
         &[("order.proto", ORDER.as_bytes()), ("include/common/customer.proto", CUSTOMER.as_bytes())],
         messages,
@@ -154,7 +154,7 @@ fn unusable_files_and_names_are_rejected_with_the_cause() {
         (absent(vec!["absent.proto".into()], vec![]), "cannot read absent.proto"),
         (absent(vec!["absent.proto".into()], vec!["absent".into()]), "absent is not a directory"),
     ] {
-        let error = outcome.unwrap_err();
+        let error = outcome.unwrap_err().to_string();
         assert!(error.contains(cause), "{cause}: {error}");
     }
 }

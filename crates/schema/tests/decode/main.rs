@@ -336,7 +336,7 @@ async fn a_failed_registry_is_not_queried_for_each_schema() {
 
 #[test]
 fn a_url_is_rejected_without_being_quoted() {
-    assert_eq!(check_url("http://a:8081/apis/ccompat/v7, https://b"), Ok(()));
+    check_url("http://a:8081/apis/ccompat/v7, https://b").unwrap();
     for url in [
         "",
         "secret:8081",
@@ -345,7 +345,7 @@ fn a_url_is_rejected_without_being_quoted() {
         "http://host?token=secret",
         "http://a,",
     ] {
-        assert!(!check_url(url).unwrap_err().contains("secret"));
+        assert!(!check_url(url).unwrap_err().to_string().contains("secret"));
     }
 }
 

@@ -65,7 +65,7 @@ fn unsupported_syntax_is_rejected_with_its_cause() {
         (&["a>2024-02-30", "a<2024-02-29T25:00", "a<2024-02-29T10:00[Europe/Oslo]"], "write a time like"),
     ] {
         for text in texts {
-            let error = text.parse::<Condition>().unwrap_err();
+            let error = text.parse::<Condition>().unwrap_err().to_string();
             assert!(error.contains(cause), "{text}: {error}");
         }
     }

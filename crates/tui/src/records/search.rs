@@ -6,6 +6,7 @@
 
 use std::ops::Range;
 
+use anyhow::{Result, bail};
 use chronik_admin_types::v1::RecordView;
 use chronik_schema::Decoder;
 use chronik_schema::search::{Condition, NotCompared, matches};
@@ -44,7 +45,7 @@ pub(super) async fn search(
     at: At,
     conditions: &[Condition],
     decoder: Option<&Decoder>,
-) -> Result<SeekResult<RecordView>, String> {
+) -> Result<SeekResult<RecordView>> {
     let Range { start, end } = log.offsets;
     let (mut rest, is_forward, place) = match at {
         At::Oldest => (start..end, true, ""),
@@ -105,15 +106,12 @@ impl Search<'_> {
         &self,
         log: &mut Log<'_, impl Source>,
         mut range: Range<i64>,
-    ) -> Result<(Option<RecordView>, Progress), String> {
+    ) -> Result<(Option<RecordView>, Progress)> {
         let (mut found, mut progress) = (None, Progress::default());
         while !range.is_empty() {
             let page = log.page(range.clone(), None).await?;
             if page.next_offset <= range.start {
-                return Err(format!(
-                    "the leader of {} has no records from offset {} on",
-                    log.name, range.start
-                ));
+                bail!("the leader of {} has no records from offset {} on", log.name, range.start);
             }
             range.start = page.next_offset;
             for record in page.records {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::v1::{
     DESCRIBE_GROUP, GroupInfo, PartitionOffsets, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
     RecordPage, RecordView, SkippedOffsets,
@@ -22,29 +23,29 @@ const PARTITIONS_AT_ONCE: usize = 8;
 
 /// The calls that a search needs. Errors are sentences for the user.
 pub(crate) trait Source {
-    async fn offsets(&self, topic: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets, String>;
-    async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage, String>;
-    async fn committed(&self, group: &str) -> Result<GroupInfo, String>;
+    async fn offsets(&self, topic: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets>;
+    async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage>;
+    async fn committed(&self, group: &str) -> Result<GroupInfo>;
 }
 
 impl Source for AdminClient {
-    async fn offsets(&self, topic: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets, String> {
+    async fn offsets(&self, topic: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets> {
         self.record_offsets(topic, &request).await.map_err(cause)
     }
 
-    async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage, String> {
+    async fn read(&self, topic: &str, request: ReadRecordsRequest) -> Result<RecordPage> {
         self.read_records(topic, &request).await.map_err(cause)
     }
 
-    async fn committed(&self, group: &str) -> Result<GroupInfo, String> {
+    async fn committed(&self, group: &str) -> Result<GroupInfo> {
         self.fetch(&DESCRIBE_GROUP, [group], &[]).await.map_err(cause)
     }
 }
 
-fn cause(error: AdminError) -> String {
+fn cause(error: AdminError) -> anyhow::Error {
     match error {
-        AdminError::Refused { problem, .. } => format!("{}; {}", problem.detail, problem.hint),
-        error => error.to_string(),
+        AdminError::Refused { problem, .. } => anyhow!("{}; {}", problem.detail, problem.hint),
+        error => error.into(),
     }
 }
 
@@ -53,7 +54,7 @@ pub(crate) async fn seek(
     source: &impl Source,
     decoder: Option<&Decoder>,
     seek: Seek,
-) -> Result<SeekResult<RecordView>, String> {
+) -> Result<SeekResult<RecordView>> {
     match seek {
         Seek::Topic(topic) => newest_of_topic(source, &topic).await,
         Seek::Partition(name, at) => Log::open(source, name).await?.seek(at).await,
@@ -65,7 +66,7 @@ pub(crate) async fn seek(
 }
 
 /// Reads the last record of a few partitions, asks which others have a later one, and repeats that.
-async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<SeekResult<RecordView>, String> {
+async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<SeekResult<RecordView>> {
     let time = |found: &SeekResult<RecordView>| found.record.as_ref().map(|record| record.timestamp_ms);
     let (mut newest, mut visited, began_ms) = (None, BTreeSet::new(), chronik_util::now_ms());
     loop {
@@ -95,7 +96,7 @@ async fn newest_of_topic(source: &impl Source, topic: &str) -> Result<SeekResult
         }
         let unavailable = all.unavailable.first();
         let Some(mut found) = newest else {
-            return Err(unavailable.map_or("the topic has no partitions".into(), |one| one.reason.clone()));
+            bail!("{}", unavailable.map_or("the topic has no partitions", |one| &one.reason));
         };
         if found.record.is_none() && unavailable.is_none() {
             found.notes.insert(0, format!("No partition of {topic} has a record."));
@@ -113,7 +114,7 @@ async fn at_committed_offset(
     source: &impl Source,
     group: &str,
     name: Option<PartitionName>,
-) -> Result<SeekResult<RecordView>, String> {
+) -> Result<SeekResult<RecordView>> {
     let detail = source.committed(group).await?;
     let mut partitions = detail.partitions.iter();
     let chosen = match &name {
@@ -122,7 +123,7 @@ async fn at_committed_offset(
     };
     let Some(chosen) = chosen else {
         let place = name.map_or(String::new(), |name| format!(" in {name}"));
-        return Err(format!("group {group} has no committed offset{place}"));
+        bail!("group {group} has no committed offset{place}");
     };
     let name = PartitionName { topic: chosen.topic.clone(), partition: chosen.partition };
     let is_stuck = Some(chosen) == stuck_partition(&detail);
@@ -180,12 +181,12 @@ impl<'a, S: Source> Log<'a, S> {
         }
     }
 
-    async fn open(source: &'a S, name: PartitionName) -> Result<Self, String> {
+    async fn open(source: &'a S, name: PartitionName) -> Result<Self> {
         let request = RecordOffsetsRequest { partitions: vec![name.partition], ..Default::default() };
         let all = source.offsets(&name.topic, request).await?;
         let Some(offsets) = all.partitions.first() else {
             let reason = all.unavailable.first().map_or("its leader did not respond", |one| &one.reason);
-            return Err(format!("{name} is unavailable: {reason}"));
+            bail!("{name} is unavailable: {reason}");
         };
         Ok(Self::new(source, &name.topic, &all.topic_id, *offsets))
     }
@@ -194,7 +195,7 @@ impl<'a, S: Source> Log<'a, S> {
         SeekResult { partition: self.name, offsets: self.offsets, record, notes: self.notes }
     }
 
-    async fn seek(mut self, at: At) -> Result<SeekResult<RecordView>, String> {
+    async fn seek(mut self, at: At) -> Result<SeekResult<RecordView>> {
         let Range { start, end } = self.offsets;
         let record = match at {
             At::Oldest => self.first_in(start..end).await?,
@@ -221,11 +222,7 @@ impl<'a, S: Source> Log<'a, S> {
     }
 
     /// Reads from the start of a range, and notes the first offset that cannot be read.
-    pub(super) async fn page(
-        &mut self,
-        range: Range<i64>,
-        max_records: Option<u32>,
-    ) -> Result<RecordPage, String> {
+    pub(super) async fn page(&mut self, range: Range<i64>, max_records: Option<u32>) -> Result<RecordPage> {
         let request = ReadRecordsRequest {
             partition: self.name.partition,
             offset: range.start,
@@ -244,7 +241,7 @@ impl<'a, S: Source> Log<'a, S> {
     }
 
     /// Returns the first record in a range of offsets.
-    async fn first_in(&mut self, range: Range<i64>) -> Result<Option<RecordView>, String> {
+    async fn first_in(&mut self, range: Range<i64>) -> Result<Option<RecordView>> {
         let mut offset = range.start.max(self.offsets.start);
         while offset < range.end {
             let page = self.page(offset..range.end, Some(1)).await?;
@@ -257,7 +254,7 @@ impl<'a, S: Source> Log<'a, S> {
     }
 
     /// Returns the last record before an offset. Steps back in growing steps until there is a record, then bisects.
-    async fn last_before(&mut self, mut end: i64) -> Result<Option<RecordView>, String> {
+    async fn last_before(&mut self, mut end: i64) -> Result<Option<RecordView>> {
         let mut step = 1_i64;
         let mut last = loop {
             if end <= self.offsets.start {
@@ -300,13 +297,13 @@ mod tests {
     }
 
     impl Topic {
-        fn seek(&self, wanted: Seek) -> Result<SeekResult<RecordView>, String> {
+        fn seek(&self, wanted: Seek) -> Result<SeekResult<RecordView>> {
             seek(self, None, wanted).now_or_never().unwrap()
         }
     }
 
     impl Source for Topic {
-        async fn offsets(&self, _: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets, String> {
+        async fn offsets(&self, _: &str, request: RecordOffsetsRequest) -> Result<RecordOffsets> {
             let of = |(partition, records): (i32, &Vec<(i64, i64)>)| PartitionOffsets {
                 partition,
                 log_start_offset: self.offsets.start,
@@ -321,7 +318,7 @@ mod tests {
             Ok(RecordOffsets { partitions, ..Default::default() })
         }
 
-        async fn read(&self, _: &str, request: ReadRecordsRequest) -> Result<RecordPage, String> {
+        async fn read(&self, _: &str, request: ReadRecordsRequest) -> Result<RecordPage> {
             self.calls.set(self.calls.get() + 1);
             let range = request.offset..request.end_offset.unwrap().min(request.offset + 1000);
             let records = self.partitions[request.partition as usize]
@@ -343,7 +340,7 @@ mod tests {
             })
         }
 
-        async fn committed(&self, _: &str) -> Result<GroupInfo, String> {
+        async fn committed(&self, _: &str) -> Result<GroupInfo> {
             let partition = |index, lag| serde_json::json!({ "topic": "t", "partition": index, "committed": self.committed, "lag": lag });
             let group = serde_json::json!({
                 "group": "g", "state": "Stable", "coordinator": 1, "members": 1, "stuck_on": "t-1",

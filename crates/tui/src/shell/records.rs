@@ -46,7 +46,8 @@ impl Reader {
 async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<SeekResult, String> {
     let found = tokio::time::timeout(TIMEOUT, seek(client, decoder, wanted)).await;
     let SeekResult { partition, offsets, record, notes } = found
-        .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))??;
+        .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))?
+        .map_err(|error| error.to_string())?;
     let record = match record {
         Some(record) => {
             let key = decode(decoder, &partition.topic, &record, record.key.as_ref(), Field::Key).await;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_util::text_file;
 use tokio::io::AsyncReadExt;
 
@@ -15,7 +16,7 @@ const LARGEST: u64 = 1 << 30;
 /// Reads a file that was written by `--record`.
 pub(super) async fn read(path: &Path) -> Result<Recording, TopError> {
     let failed = |reason: String| TopError::File { file: path.to_owned(), reason };
-    let events = events(path).await.map_err(failed)?;
+    let events = events(path).await.map_err(|error| failed(error.to_string()))?;
     Recording::of(events).ok_or_else(|| failed("the recording is empty".into()))
 }
 
@@ -31,28 +32,30 @@ pub(super) async fn first_snapshot(path: &Path, state: &mut State) -> Result<(),
     Err(TopError::File { file: path.to_owned(), reason: "the recording has no snapshot".into() })
 }
 
-async fn events(path: &Path) -> Result<Vec<Event>, String> {
-    let file = tokio::fs::File::open(path).await.map_err(|error| error.to_string())?;
+async fn events(path: &Path) -> Result<Vec<Event>> {
+    let file = tokio::fs::File::open(path).await?;
     let mut text = Vec::new();
-    file.take(LARGEST + 1).read_to_end(&mut text).await.map_err(|error| error.to_string())?;
+    file.take(LARGEST + 1).read_to_end(&mut text).await?;
     if text.len() as u64 > LARGEST {
-        return Err(format!("it is larger than {} MiB", LARGEST >> 20));
+        bail!("it is larger than {} MiB", LARGEST >> 20);
     }
     parse(&text)
 }
 
 /// Reads one event a line. A last line without an end is ignored: it was being written when the recording was cut off.
-fn parse(bytes: &[u8]) -> Result<Vec<Event>, String> {
-    // The cut may be within a character.
-    let text = text_file::decode(bytes).text;
-    let whole = text.rfind('\n').map_or(0, |end| end + 1);
+fn parse(bytes: &[u8]) -> Result<Vec<Event>> {
+    let decoded = text_file::decode(bytes);
+    let whole = decoded.text.rfind('\n').map_or(0, |end| end + 1);
+    // Only the last line may be malformed, because the cut may be within a character.
+    let has_replacement = decoded.text[..whole].contains(char::REPLACEMENT_CHARACTER);
+    let text = if has_replacement { decoded.well_formed()? } else { decoded.text };
     if whole == 0 && !text.is_empty() {
-        return Err("it is not a recording of chronikctl top".into());
+        bail!("it is not a recording of chronikctl top");
     }
     let lines = text[..whole].lines().enumerate().filter(|(_, line)| !line.trim_ascii().is_empty());
     let event = |(number, line)| {
         serde_json::from_str(line).map_err(|error| {
-            format!("line {} is not valid in a recording of chronikctl top: {error}", number + 1)
+            anyhow!("line {} is not valid in a recording of chronikctl top: {error}", number + 1)
         })
     };
     lines.map(event).collect()
@@ -70,8 +73,8 @@ mod tests {
 
     #[test]
     fn a_file_of_something_else_is_rejected_with_its_line() {
-        assert_eq!(parse(b"hello").unwrap_err(), "it is not a recording of chronikctl top");
-        let error = parse(b"{\"tick\":1}\nhello\n").unwrap_err();
+        assert_eq!(parse(b"hello").unwrap_err().to_string(), "it is not a recording of chronikctl top");
+        let error = parse(b"{\"tick\":1}\nhello\n").unwrap_err().to_string();
         assert!(error.starts_with("line 2 is not valid in a recording"), "{error}");
     }
 
@@ -87,6 +90,8 @@ mod tests {
     #[test]
     fn a_recording_from_windows_is_read_or_rejected_with_the_cause() {
         assert_eq!(parse("\u{feff}{\"tick\":1}\r\n\r\n".as_bytes()).unwrap(), [Event::Tick(1)]);
-        assert!(parse(b"\xff\xfe{\0\n\0").unwrap_err().contains("line 1 is not valid"));
+        assert!(parse(b"\xff\xfe{\0\n\0").unwrap_err().to_string().contains("line 1 is not valid"));
+        assert!(parse(b"\"\xe4\"\n").unwrap_err().to_string().contains("not UTF-8 text"));
+        assert_eq!(parse(b"{\"tick\":1}\n\"\xc3").unwrap(), [Event::Tick(1)]);
     }
 }

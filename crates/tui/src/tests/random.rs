@@ -1,6 +1,7 @@
 //! Tests with random keys.
 
 use proptest::prelude::*;
+use strum::VariantArray;
 
 use super::fixture::{dashboard, snapshot};
 use crate::act::Act;

@@ -208,7 +208,9 @@ fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
     // Nothing has been written yet, so the previous version still starts after these errors.
     let mut errors: Vec<String> = config.start_errors().iter().map(ToString::to_string).collect();
     if let Some(file) = config.get(&settings::LINK_CREDENTIALS_FILE) {
-        errors.extend(chronik_link::credentials::check_permissions(file.as_ref()).err());
+        errors.extend(
+            chronik_link::credentials::check_permissions(file.as_ref()).err().map(|error| error.to_string()),
+        );
     }
     if errors.is_empty() {
         block_on(config.threads, serve(config))

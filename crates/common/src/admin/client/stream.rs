@@ -7,7 +7,6 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::time::Duration;
 
 use chronik_admin_types::v1::{Delta, Endpoint, Event, EventStream, Past, STREAM_EVENTS, Snapshot, WATCH};
-use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
@@ -183,7 +182,8 @@ impl<T: Understand> Stream<T> {
                     }
                     // An event that only later versions know.
                     Ok(None) => {}
-                    Err(reason) => {
+                    Err(error) => {
+                        let reason = error.to_string();
                         return Ok((served, AdminError::InvalidResponse { url: name.clone(), reason }));
                     }
                 }
@@ -253,32 +253,28 @@ fn pause(failures: usize, nodes: usize, random: u64) -> Duration {
 /// An item that is decoded from a server-sent event.
 trait Understand: Sized + Send + 'static {
     /// Returns `None` for an event that this version does not know.
-    fn understand(frame: &Frame) -> Result<Option<Self>, String>;
+    fn understand(frame: &Frame) -> serde_json::Result<Option<Self>>;
 }
 
 impl Understand for WatchItem {
-    fn understand(frame: &Frame) -> Result<Option<Self>, String> {
+    fn understand(frame: &Frame) -> serde_json::Result<Option<Self>> {
         match frame.event.as_str() {
-            "snapshot" => parse(&frame.data).map(|snapshot| Some(Self::Snapshot(snapshot))),
-            "delta" => parse(&frame.data).map(|delta| Some(Self::Delta(delta))),
-            "past" | "day" => parse(&frame.data).map(|past| Some(Self::Past(past))),
+            "snapshot" => serde_json::from_str(&frame.data).map(|snapshot| Some(Self::Snapshot(snapshot))),
+            "delta" => serde_json::from_str(&frame.data).map(|delta| Some(Self::Delta(delta))),
+            "past" | "day" => serde_json::from_str(&frame.data).map(|past| Some(Self::Past(past))),
             _ => Ok(None),
         }
     }
 }
 
 impl Understand for EventItem {
-    fn understand(frame: &Frame) -> Result<Option<Self>, String> {
+    fn understand(frame: &Frame) -> serde_json::Result<Option<Self>> {
         match frame.event.as_str() {
             "resync" => Ok(Some(Self::Resync)),
-            "event" => parse(&frame.data).map(|event| Some(Self::Event(event))),
+            "event" => serde_json::from_str(&frame.data).map(|event| Some(Self::Event(event))),
             _ => Ok(None),
         }
     }
-}
-
-fn parse<T: DeserializeOwned>(data: &str) -> Result<T, String> {
-    serde_json::from_str(data).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

@@ -43,6 +43,11 @@ pub enum CommandError {
 }
 
 impl CommandError {
+    /// Reports an error as a mistake in the command line.
+    pub fn usage(error: impl ToString) -> Self {
+        Self::Usage(error.to_string())
+    }
+
     /// Returns the exit code, from which scripts learn the kind of failure.
     pub fn exit_code(&self) -> u8 {
         match self {

@@ -2,6 +2,7 @@
 //!
 //! Must never: mean more than `kafka-acls` does by the same words.
 
+use anyhow::{Result, anyhow};
 use chronik_acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType, UnknownName, WILDCARD};
 use chronik_admin_types::v1::{AclEntry, AclFilter, AclPattern};
 use chronik_common::admin::command::CommandError;
@@ -67,9 +68,9 @@ pub struct ResourceArgs {
 }
 
 /// Reads a principal. A name without a type is the name of a user.
-pub(super) fn principal(text: &str) -> Result<String, String> {
+pub(super) fn principal(text: &str) -> Result<String> {
     match text.split_once(':') {
-        _ if text.is_empty() => Err("the principal is empty; specify a user, such as User:alice".to_owned()),
+        _ if text.is_empty() => Err(anyhow!("the principal is empty; specify a user, such as User:alice")),
         Some(_) => Ok(text.to_owned()),
         None => Ok(format!("User:{text}")),
     }

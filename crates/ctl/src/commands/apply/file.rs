@@ -22,7 +22,7 @@ use crate::support::input;
 use crate::support::table::word;
 
 /// Converts the value of a topic setting to the form that the nodes store.
-fn setting_value(name: &str, text: &str) -> Result<String, String> {
+fn setting_value(name: &str, text: &str) -> anyhow::Result<String> {
     let mut value = input::topic_setting(name, text)?;
     tidy(name, &mut value);
     Ok(value)

@@ -81,7 +81,7 @@ impl AssessArgs {
         let tls = self.security.tls || self.bootstrap.needs_tls;
         let security = SecurityArgs { tls, ..self.security.clone() }
             .read(call.session.environment.get(PASSWORD))
-            .map_err(CommandError::Usage)?;
+            .map_err(CommandError::usage)?;
         let requests = self.read_request_logs()?;
         let facts = self.collect(&security, call).await?;
         let assessment = judge::assess(&Facts { requests, ..facts });

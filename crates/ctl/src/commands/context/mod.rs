@@ -193,7 +193,7 @@ fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
         colour,
         schema_registry,
     } = args;
-    schema_registry.check().map_err(CommandError::Usage)?;
+    schema_registry.check().map_err(CommandError::usage)?;
     let context = Context {
         admin: url,
         api_key_file,

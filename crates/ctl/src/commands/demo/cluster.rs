@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_admin_types::v1::NODE_HEALTH;
 use chronik_common::admin::{AdminClient, AdminUrl};
 use tempfile::TempDir;
@@ -66,16 +67,16 @@ struct Node {
 }
 
 /// Returns the server program: the one that was named, or the one beside this program, or the first on the PATH.
-pub fn find_server(named: Option<&Path>) -> Result<PathBuf, String> {
+pub fn find_server(named: Option<&Path>) -> Result<PathBuf> {
     const NAME: &str = "chronik-server";
     if let Some(named) = named {
-        return named.canonicalize().map_err(|error| format!("{}: {error}", named.display()));
+        return named.canonicalize().map_err(|error| anyhow!("{}: {error}", named.display()));
     }
     let beside = std::env::current_exe().ok().and_then(|own| Some(own.parent()?.join(NAME)));
     let path = std::env::var_os("PATH").unwrap_or_default();
     let on_path = std::env::split_paths(&path).map(|folder| folder.join(NAME));
     let found = beside.into_iter().chain(on_path).find(|file| file.is_file());
-    found.ok_or_else(|| {
+    found.with_context(|| {
         format!("there is no {NAME} next to this program or on the PATH; specify it with --server")
     })
 }
@@ -99,33 +100,27 @@ fn free_ports(count: usize) -> io::Result<Vec<u16>> {
 
 impl Cluster {
     /// Starts three nodes, and returns when they are ready.
-    pub async fn start(server: &Path) -> Result<Self, String> {
-        let text = |error: io::Error| error.to_string();
-        let folder = tempfile::Builder::new().prefix("chronik-demo-").tempdir().map_err(text)?;
-        let ports = free_ports(NODES * SERVICES).map_err(text)?;
+    pub async fn start(server: &Path) -> Result<Self> {
+        let folder = tempfile::Builder::new().prefix("chronik-demo-").tempdir()?;
+        let ports = free_ports(NODES * SERVICES)?;
         let (of_nodes, _) = ports.as_chunks::<SERVICES>();
         let node = |(id, ports): (i32, &[u16; SERVICES])| {
             let folder = folder.path().join(format!("node{id}"));
             Node { id, ports: *ports, folder, process: None }
         };
         let nodes: Vec<Node> = (1..).zip(of_nodes).map(node).collect();
-        let sweeper = shell(SWEEP)
-            .arg(folder.path())
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .map_err(text)?;
+        let sweeper = shell(SWEEP).arg(folder.path()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
         let mut cluster = Self { nodes, sweeper: Some(sweeper), server: server.to_owned(), folder };
         for node in &cluster.nodes {
-            fs::create_dir(&node.folder).map_err(text)?;
-            fs::write(node.folder.join("node.toml"), cluster.configuration(node)).map_err(text)?;
+            fs::create_dir(&node.folder)?;
+            fs::write(node.folder.join("node.toml"), cluster.configuration(node))?;
         }
         for node in &mut cluster.nodes {
-            node.start(&cluster.server).map_err(|error| format!("{}: {error}", cluster.server.display()))?;
+            node.start(&cluster.server).map_err(|error| anyhow!("{}: {error}", cluster.server.display()))?;
         }
         match timeout(TIMEOUT, cluster.wait_until_ready()).await {
             Ok(ready) => ready.map(|()| cluster),
-            Err(_) => Err(format!("the nodes are not ready after {} s", TIMEOUT.as_secs())),
+            Err(_) => Err(anyhow!("the nodes are not ready after {} s", TIMEOUT.as_secs())),
         }
     }
 
@@ -150,8 +145,8 @@ impl Cluster {
         )
     }
 
-    async fn wait_until_ready(&mut self) -> Result<(), String> {
-        let client = |node: &Node| AdminClient::new(vec![node.admin()?], None);
+    async fn wait_until_ready(&mut self) -> Result<()> {
+        let client = |node: &Node| AdminClient::new(vec![node.admin()?], None).map_err(anyhow::Error::msg);
         let clients = self.nodes.iter().map(client).collect::<Result<Vec<_>, _>>()?;
         for client in clients {
             while !client.fetch_current(&NODE_HEALTH, [], &[]).await.is_ok_and(|health| health.healthy) {
@@ -174,14 +169,13 @@ impl Cluster {
     }
 
     /// Returns a client for the admin API, with the key that the nodes have generated.
-    pub fn client(&self) -> Result<AdminClient, String> {
-        let Some(first) = self.nodes.first() else { return Err("there are no nodes".into()) };
+    pub fn client(&self) -> Result<AdminClient> {
+        let Some(first) = self.nodes.first() else { bail!("there are no nodes") };
+        let key = fs::read_to_string(first.folder.join("data/admin.key"))?;
         let key =
-            fs::read_to_string(first.folder.join("data/admin.key")).map_err(|error| error.to_string())?;
-        let key =
-            key.parse().map_err(|error| format!("cannot read the admin API key of the nodes: {error}"))?;
+            key.parse().map_err(|error| anyhow!("cannot read the admin API key of the nodes: {error}"))?;
         let urls = self.nodes.iter().map(Node::admin).collect::<Result<_, _>>()?;
-        AdminClient::new(urls, Some(key))
+        AdminClient::new(urls, Some(key)).map_err(anyhow::Error::msg)
     }
 
     /// Returns the ids of the nodes that run, or of those that do not.
@@ -197,9 +191,9 @@ impl Cluster {
     }
 
     /// Starts a node again that was killed.
-    pub fn restart(&mut self, id: i32) -> Result<(), String> {
+    pub fn restart(&mut self, id: i32) -> Result<()> {
         let Some(node) = self.nodes.iter_mut().find(|node| node.id == id) else { return Ok(()) };
-        node.start(&self.server).map_err(|error| format!("node {id} failed to start: {error}"))
+        node.start(&self.server).map_err(|error| anyhow!("node {id} failed to start: {error}"))
     }
 
     /// Kills all nodes and removes what they have written.
@@ -221,8 +215,8 @@ impl Drop for Cluster {
 }
 
 impl Node {
-    fn admin(&self) -> Result<AdminUrl, String> {
-        format!("http://127.0.0.1:{}", self.ports[3]).parse()
+    fn admin(&self) -> Result<AdminUrl> {
+        format!("http://127.0.0.1:{}", self.ports[3]).parse::<AdminUrl>().map_err(anyhow::Error::msg)
     }
 
     fn log(&self) -> PathBuf {
@@ -256,12 +250,12 @@ impl Node {
         }
     }
 
-    fn check_running(&mut self) -> Result<(), String> {
+    fn check_running(&mut self) -> Result<()> {
         let ended = self.process.as_mut().and_then(|process| process.try_wait().ok().flatten());
         let Some(status) = ended else { return Ok(()) };
         let log = fs::read_to_string(self.log()).unwrap_or_default();
         let lines: Vec<&str> = log.lines().collect();
         let tail = lines[lines.len().saturating_sub(LOG_TAIL)..].join("\n");
-        Err(format!("node {} exited unexpectedly ({status}):\n{tail}", self.id))
+        Err(anyhow!("node {} exited unexpectedly ({status}):\n{tail}", self.id))
     }
 }

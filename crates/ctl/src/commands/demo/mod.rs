@@ -69,16 +69,16 @@ pub struct DemoArgs {
 impl DemoArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let console = call.session.console;
-        let server = cluster::find_server(self.server.as_deref()).map_err(CommandError::Usage)?;
+        let server = cluster::find_server(self.server.as_deref()).map_err(CommandError::usage)?;
         console.note(&format!("Starting three nodes of {} …", server.display()));
         let mut signals = Signals::listen()?;
         let begin = async {
             let cluster = Cluster::start(&server).await?;
-            let load = Load::start(cluster.addresses()).await?;
-            Ok((cluster.client()?, cluster, load))
+            let load = Load::start(cluster.addresses()).await.map_err(anyhow::Error::msg)?;
+            anyhow::Ok((cluster.client()?, cluster, load))
         };
         let (client, cluster, load) = tokio::select! {
-            begun = begin => begun.map_err(CommandError::Internal)?,
+            begun = begin => begun.map_err(|error| CommandError::Internal(error.to_string()))?,
             () = signals.next() => return Ok(interrupted()),
         };
         console.note(&format!("Their data is in {} until the demo ends.", cluster.folder().display()));
@@ -110,7 +110,7 @@ impl DemoArgs {
         };
         console.note("Reading everything back …");
         let check = async {
-            scenario.restart_all().await?;
+            scenario.restart_all().await.map_err(|error| error.to_string())?;
             load.check().await
         };
         // The signal that has ended the dashboard does not end the check. A second one means that the user

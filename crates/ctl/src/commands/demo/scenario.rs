@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use anyhow::{Result, anyhow};
 use chronik_admin_types::Status;
 use chronik_admin_types::v1::STATUS;
 use chronik_common::admin::AdminClient;
@@ -64,10 +65,10 @@ impl Scenario {
             sleep(pace.dead).await;
             match self.restart(victim).await {
                 Ok(done) => report(&done),
-                Err(why) => return report(&why),
+                Err(why) => return report(&why.to_string()),
             }
             if let Err(why) = self.restart_all().await {
-                return report(&why);
+                return report(&why.to_string());
             }
         }
     }
@@ -108,13 +109,13 @@ impl Scenario {
         }
     }
 
-    async fn restart(&self, node: i32) -> Result<String, String> {
+    async fn restart(&self, node: i32) -> Result<String> {
         self.cluster.lock().await.restart(node)?;
         Ok(format!("node {node} starts again"))
     }
 
     /// Starts all dead nodes again, and waits until every replica is in sync.
-    pub async fn restart_all(&self) -> Result<(), String> {
+    pub async fn restart_all(&self) -> Result<()> {
         let whole = async {
             loop {
                 let dead = self.cluster.lock().await.nodes(false);
@@ -133,7 +134,7 @@ impl Scenario {
                 sleep(POLL).await;
             }
         };
-        let late = || "timed out waiting for all replicas to be in sync again".to_owned();
+        let late = || anyhow!("timed out waiting for all replicas to be in sync again");
         timeout(TIMEOUT, whole).await.unwrap_or_else(|_| Err(late()))
     }
 
@@ -168,7 +169,11 @@ impl chronik_tui::Stage for Scenario {
                 Some(node) => node,
                 None => self.leader().await.ok_or("the metadata has no leader now")?,
             };
-            if dead.contains(&node) { self.restart(node).await } else { Ok(self.kill(node).await) }
+            if dead.contains(&node) {
+                self.restart(node).await.map_err(|error| error.to_string())
+            } else {
+                Ok(self.kill(node).await)
+            }
         }
         .boxed()
     }

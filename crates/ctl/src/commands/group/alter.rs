@@ -1,5 +1,6 @@
 //! `group alter`: changes the settings of a group.
 
+use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_util::screen::{hanging, line};
@@ -38,10 +39,10 @@ pub struct AlterArgs {
     pub common: CommonArgs,
 }
 
-fn setting(text: &str) -> Result<(String, String), String> {
+fn setting(text: &str) -> Result<(String, String)> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), group_setting(name, value)?)),
-        _ => Err(format!("\"{text}\" is not a setting; use NAME=VALUE, such as share.retry.backoff.ms=10s")),
+        _ => Err(anyhow!("\"{text}\" is not a setting; use NAME=VALUE, such as share.retry.backoff.ms=10s")),
     }
 }
 

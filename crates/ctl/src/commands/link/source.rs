@@ -76,12 +76,12 @@ impl SourceArgs {
         };
         let login = |user| {
             let password = password(self.password_file.as_deref(), call.session.environment.get(PASSWORD))?;
-            Ok(LinkSasl { mechanism: self.sasl.name().to_owned(), user, password })
+            anyhow::Ok(LinkSasl { mechanism: self.sasl.name().to_owned(), user, password })
         };
         Ok(LinkConnection {
             bootstrap: bootstrap.addresses.iter().map(ToString::to_string).collect(),
             tls: (self.tls || bootstrap.needs_tls || tls != LinkTls::default()).then_some(tls),
-            sasl: self.user.map(login).transpose().map_err(CommandError::Usage)?,
+            sasl: self.user.map(login).transpose().map_err(CommandError::usage)?,
         })
     }
 }

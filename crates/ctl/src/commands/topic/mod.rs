@@ -12,6 +12,7 @@ mod undelete;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
+use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{
     ALTER_TOPIC, AlterTopicRequest, CREATE_TOPIC, CreateTopicRequest, DELETE_TOPIC, DESCRIBE_TOPIC,
     DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_CLIENTS, TOPIC_USAGE, TopicAlteration,
@@ -223,10 +224,10 @@ pub(crate) fn as_kafka_sets(mut arguments: Vec<OsString>) -> Vec<OsString> {
 }
 
 /// Reads `NAME=VALUE`, and converts the value, which may be empty.
-pub(crate) fn setting(text: &str) -> Result<(String, String), String> {
+pub(crate) fn setting(text: &str) -> Result<(String, String)> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), topic_setting(name, value)?)),
-        _ => Err(format!("\"{text}\" is not a setting; use NAME=VALUE, such as retention.ms=86400000")),
+        _ => Err(anyhow!("\"{text}\" is not a setting; use NAME=VALUE, such as retention.ms=86400000")),
     }
 }
 
@@ -501,8 +502,8 @@ mod tests {
 
     #[test]
     fn a_setting_has_a_name() {
-        assert_eq!(setting("a=b=c"), Ok(("a".into(), "b=c".into())));
-        assert_eq!(setting("a="), Ok(("a".into(), String::new())));
+        assert_eq!(setting("a=b=c").unwrap(), ("a".into(), "b=c".into()));
+        assert_eq!(setting("a=").unwrap(), ("a".into(), String::new()));
         assert!(setting("=b").is_err() && setting("a").is_err());
     }
 }

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
 use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
 use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
@@ -164,7 +165,7 @@ fn line_ranges(lines: &[u64]) -> Vec<String> {
 
 impl ProduceArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let parser = Parser::new(&self.lines).map_err(CommandError::Usage)?;
+        let parser = Parser::new(&self.lines).map_err(CommandError::usage)?;
         let file = self.file.as_ref().filter(|path| path.as_os_str() != "-").map(|path| {
             File::open(path)
                 .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", path.display())))
@@ -174,7 +175,7 @@ impl ProduceArgs {
         let producer =
             client.new_producer(&self.topic, &ProducerRequest { dry_run: self.change.dry_run }).await?;
         if let Some(partition) = self.partition {
-            check_partition(partition, &producer).map_err(CommandError::Usage)?;
+            check_partition(partition, &producer).map_err(CommandError::usage)?;
         }
 
         let mut expiry = ExpiryCheck::new(call, &self, &client).await;
@@ -370,7 +371,10 @@ impl Input<'_> {
                         Ok(Some(parsed)) => parsed,
                         Ok(None) => continue,
                         Err(reason) => {
-                            return (chunk, Some(Err(Failure::invalid_line(self.lines.number(), &reason))));
+                            return (
+                                chunk,
+                                Some(Err(Failure::invalid_line(self.lines.number(), &reason.to_string()))),
+                            );
                         }
                     },
                     Ok(Next::Pending) => break,
@@ -393,35 +397,33 @@ impl Input<'_> {
     }
 
     /// Returns the record of a line, and its partition unless any will do.
-    fn record(&self, line: &[u8]) -> Result<Option<(NewRecord, Option<i32>)>, String> {
+    fn record(&self, line: &[u8]) -> Result<Option<(NewRecord, Option<i32>)>> {
         if self.args.lines.format == LineFormat::Text && !self.args.change.intent.yes && line.contains(&b'\r')
         {
-            return Err(
+            bail!(
                 "it contains a carriage return, which does not end a record; convert such line ends with \
                         tr '\\r' '\\n', or pass --yes to keep it in the record"
-                    .into(),
             );
         }
         let Some((record, named)) = self.parser.parse(line)? else { return Ok(None) };
         if record.key.is_none() && self.producer.requires_keys {
-            return Err(
-                "it has no key, which a compacted topic requires; see --key and --key-separator".into()
-            );
+            bail!("it has no key, which a compacted topic requires; see --key and --key-separator");
         }
         let by_key = || record.key.as_ref().map(|key| partitioner::java(key, self.producer.partition_count));
         let partition = self.args.partition.or(named.filter(|_| !self.args.repartition)).or_else(by_key);
         if let Some(partition) = partition {
-            check_partition(partition, self.producer).map_err(|text| text + "; see --repartition")?;
+            check_partition(partition, self.producer)
+                .map_err(|error| anyhow!("{error}; see --repartition"))?;
         }
         Ok(Some((record, partition)))
     }
 }
 
-fn check_partition(partition: i32, producer: &ProducerInfo) -> Result<(), String> {
+fn check_partition(partition: i32, producer: &ProducerInfo) -> Result<()> {
     if (0..producer.partition_count).contains(&partition) {
         return Ok(());
     }
-    Err(format!(
+    Err(anyhow!(
         "the topic has no partition {partition}: its partitions are 0 to {}",
         producer.partition_count - 1
     ))

@@ -1,6 +1,7 @@
 //! `topic search`: prints the records that meet some conditions. The partitions' leaders do the search, except
 //! for comparisons and decoded fields.
 
+use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{RecordBytes, SearchFilter};
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
 use chronik_schema::search::Condition;
@@ -98,13 +99,13 @@ impl SearchArgs {
     }
 }
 
-fn from_hex(text: &str) -> Result<RecordBytes, String> {
+fn from_hex(text: &str) -> Result<RecordBytes> {
     let digits = text.strip_prefix("0x").unwrap_or(text).chars().filter(|digit| *digit != ' ');
     match digits.map(|digit| digit.to_digit(16)).collect::<Option<Vec<u32>>>() {
         Some(digits) if digits.len().is_multiple_of(2) => {
             Ok(RecordBytes(digits.chunks(2).map(|pair| (pair[0] * 16 + pair[1]) as u8).collect()))
         }
-        _ => Err("use two hexadecimal digits for each byte, such as 00ff".into()),
+        _ => Err(anyhow!("use two hexadecimal digits for each byte, such as 00ff")),
     }
 }
 

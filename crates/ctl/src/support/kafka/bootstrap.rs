@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_util::HostPort;
 
 /// The brokers to try, in order.
@@ -14,22 +15,22 @@ pub struct Bootstrap {
 }
 
 impl FromStr for Bootstrap {
-    type Err = String;
+    type Err = anyhow::Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self> {
         const REMEDY: &str = "write a broker as host:9092, and separate several with commas";
         let (mut addresses, mut needs_tls) = (Vec::new(), false);
         for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
             let (listener, address) = entry.split_once("://").unwrap_or(("", entry));
             match listener.to_ascii_uppercase().as_str() {
                 "SSL" | "SASL_SSL" => needs_tls = true,
-                "HTTP" | "HTTPS" => return Err(format!("{entry:?} is not a Kafka address; {REMEDY}")),
+                "HTTP" | "HTTPS" => bail!("{entry:?} is not a Kafka address; {REMEDY}"),
                 _ => {}
             }
-            addresses.push(address.parse().map_err(|error| format!("{error}; {REMEDY}"))?);
+            addresses.push(address.parse().map_err(|error| anyhow!("{error}; {REMEDY}"))?);
         }
         if addresses.is_empty() {
-            return Err(format!("there is no address; {REMEDY}"));
+            bail!("there is no address; {REMEDY}");
         }
         Ok(Self { addresses, needs_tls })
     }
@@ -47,10 +48,13 @@ mod tests {
             ("PLAINTEXT://a:1, INTERNAL://[::1]:2,", false),
             ("sasl_ssl://a:1,[::1]:2", true),
         ] {
-            assert_eq!(text.parse(), Ok(Bootstrap { addresses: addresses.clone(), needs_tls }));
+            assert_eq!(
+                text.parse::<Bootstrap>().unwrap(),
+                Bootstrap { addresses: addresses.clone(), needs_tls }
+            );
         }
         for text in ["", ",", "a:1,b", "https://a:1", "PLAINTEXT://:9092"] {
-            assert!(text.parse::<Bootstrap>().unwrap_err().contains("host:9092"), "{text}");
+            assert!(text.parse::<Bootstrap>().unwrap_err().to_string().contains("host:9092"), "{text}");
         }
     }
 }

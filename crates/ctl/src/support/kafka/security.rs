@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::{Context, Result};
 use chronik_client::{Login, Security, Tls};
 use chronik_tls::pem;
 use clap::{Args, ValueEnum};
@@ -77,7 +78,7 @@ impl Mechanism {
 
 impl SecurityArgs {
     /// Reads the files and the password. `variable` is the value of the environment variable for the password.
-    pub fn read(self, variable: Option<&str>) -> Result<Security, String> {
+    pub fn read(self, variable: Option<&str>) -> Result<Security> {
         let uses_tls = self.tls || self.ca_file.is_some() || self.cert_file.is_some();
         let tls = uses_tls.then(|| self.read_tls()).transpose()?;
         let login = match self.user {
@@ -90,21 +91,20 @@ impl SecurityArgs {
         Ok(Security { tls, login, ..Security::default() })
     }
 
-    fn read_tls(&self) -> Result<Tls, String> {
-        let roots =
-            self.ca_file.as_deref().map(pem::certificates).transpose().map_err(|error| error.to_string())?;
+    fn read_tls(&self) -> Result<Tls> {
+        let roots = self.ca_file.as_deref().map(pem::certificates).transpose()?;
         let files = self.cert_file.as_deref().zip(self.key_file.as_deref());
         let identity = files.map(|(cert, key)| pem::pair(cert, key)).transpose();
-        Tls::new(roots, identity.map_err(|error| error.to_string())?)
+        Tls::new(roots, identity?)
     }
 }
 
 /// Reads the password from the file, or else takes the value of the variable.
-pub fn password(file: Option<&Path>, variable: Option<&str>) -> Result<String, String> {
+pub fn password(file: Option<&Path>, variable: Option<&str>) -> Result<String> {
     let Some(path) = file else {
         return variable
             .map(str::to_owned)
-            .ok_or(format!("there is no password; set {PASSWORD} or pass --password-file"));
+            .with_context(|| format!("there is no password; set {PASSWORD} or pass --password-file"));
     };
     password_file(path)
 }

@@ -2,6 +2,7 @@
 //!
 //! Must never: quote the line in an error, because errors end up in logs.
 
+use anyhow::{Context, Result, anyhow, bail};
 use chronik_admin_types::v1::{NewRecord, RecordBytes, RecordHeader};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
@@ -83,9 +84,9 @@ pub(crate) struct Parser {
 }
 
 impl Parser {
-    pub(crate) fn new(args: &LineArgs) -> Result<Self, String> {
+    pub(crate) fn new(args: &LineArgs) -> Result<Self> {
         if args.format == LineFormat::Json && (args.key_separator.is_some() || args.empty_as_null) {
-            return Err("--key-separator and --empty-as-null apply to --format text; remove them".into());
+            bail!("--key-separator and --empty-as-null apply to --format text; remove them");
         }
         Ok(Self {
             format: args.format,
@@ -97,7 +98,7 @@ impl Parser {
     }
 
     /// Returns `None` for a blank line between JSON lines.
-    pub(crate) fn parse(&self, line: &[u8]) -> Result<Option<Parsed>, String> {
+    pub(crate) fn parse(&self, line: &[u8]) -> Result<Option<Parsed>> {
         let (mut record, partition) = match self.format {
             LineFormat::Text => (self.text(line)?, None),
             LineFormat::Json if line.trim_ascii().is_empty() => return Ok(None),
@@ -108,13 +109,13 @@ impl Parser {
         Ok(Some((record, partition)))
     }
 
-    fn text(&self, line: &[u8]) -> Result<NewRecord, String> {
+    fn text(&self, line: &[u8]) -> Result<NewRecord> {
         let bytes = |part: &[u8]| (!(part.is_empty() && self.empty_as_null)).then(|| RecordBytes::from(part));
         let Some(separator) = &self.separator else {
             return Ok(NewRecord { value: bytes(line), ..NewRecord::default() });
         };
         let at = line.windows(separator.len()).position(|window| window == separator);
-        let at = at.ok_or("it does not contain the key separator")?;
+        let at = at.context("it does not contain the key separator")?;
         Ok(NewRecord {
             key: bytes(&line[..at]),
             value: bytes(&line[at + separator.len()..]),
@@ -123,17 +124,17 @@ impl Parser {
     }
 }
 
-fn json(line: &[u8]) -> Result<Parsed, String> {
+fn json(line: &[u8]) -> Result<Parsed> {
     let JsonLine { partition, timestamp_ms, key, value, headers, .. } =
         serde_json::from_slice(line).map_err(|error| match error.classify() {
-            Category::Data => format!(
+            Category::Data => anyhow!(
                 r#"it is not a record (column {}); use {{"key": "k", "value": "v"}}, optionally with partition, timestamp_ms and headers, where bytes are a string, null or {{"base64": "..."}}; to write the line itself as the value, use --format text"#,
                 error.column()
             ),
-            _ => format!("it is not valid JSON (column {}); put each record in one line", error.column()),
+            _ => anyhow!("it is not valid JSON (column {}); put each record in one line", error.column()),
         })?;
     if timestamp_ms.is_some_and(|ms| ms < -1) {
-        return Err("its timestamp_ms is negative".into());
+        bail!("its timestamp_ms is negative");
     }
     Ok((NewRecord { timestamp_ms, key, value, headers }, partition))
 }
@@ -142,7 +143,7 @@ fn json(line: &[u8]) -> Result<Parsed, String> {
 mod tests {
     use super::*;
 
-    fn parse(args: &LineArgs, line: &str) -> Result<(Option<RecordBytes>, Option<RecordBytes>), String> {
+    fn parse(args: &LineArgs, line: &str) -> Result<(Option<RecordBytes>, Option<RecordBytes>)> {
         let (record, _) = Parser::new(args)?.parse(line.as_bytes())?.unwrap();
         Ok((record.key, record.value))
     }
@@ -150,18 +151,21 @@ mod tests {
     #[test]
     fn text_is_split_at_the_first_separator() {
         let args = LineArgs { key_separator: Some(r"\t".into()), ..LineArgs::default() };
-        assert_eq!(parse(&args, "k\tv\tw"), Ok((Some("k".into()), Some("v\tw".into()))));
-        assert_eq!(parse(&args, "k\t"), Ok((Some("k".into()), Some("".into()))));
+        assert_eq!(parse(&args, "k\tv\tw").unwrap(), (Some("k".into()), Some("v\tw".into())));
+        assert_eq!(parse(&args, "k\t").unwrap(), (Some("k".into()), Some("".into())));
         assert!(parse(&args, "k").is_err());
-        assert_eq!(parse(&LineArgs { empty_as_null: true, ..args }, "k\t"), Ok((Some("k".into()), None)));
+        assert_eq!(
+            parse(&LineArgs { empty_as_null: true, ..args }, "k\t").unwrap(),
+            (Some("k".into()), None)
+        );
     }
 
     #[test]
     fn json_needs_an_explicit_value_and_is_not_quoted_in_errors() {
         let args = LineArgs { format: LineFormat::Json, ..LineArgs::default() };
-        assert_eq!(parse(&args, r#"{"topic": "t", "offset": 7, "value": null}"#), Ok((None, None)));
+        assert_eq!(parse(&args, r#"{"topic": "t", "offset": 7, "value": null}"#).unwrap(), (None, None));
         for line in [r#"{"key": "secret"}"#, r#"{"value": "", "secret": 1}"#, r#""secret""#, "secret"] {
-            assert!(!parse(&args, line).unwrap_err().contains("secret"), "{line}");
+            assert!(!parse(&args, line).unwrap_err().to_string().contains("secret"), "{line}");
         }
     }
 }

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_common::admin::command::{CommandError, Output};
 use chronik_common::record_text::{escaped, hex};
@@ -73,18 +74,18 @@ pub enum Piece {
 const PLACEHOLDERS: &str = "tpoTdksKSh";
 
 impl Format {
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self> {
         match text.to_ascii_lowercase().as_str() {
             "text" => Ok(Self::Text),
             "hex" => Ok(Self::Hex),
             "json" => Ok(Self::Json),
             "value" => Self::template("%s\n"),
             _ if text.contains('%') => Self::template(text),
-            _ => Err(r"use text, value, hex, json, or a format string such as '%p %o %k %s\n'".into()),
+            _ => Err(anyhow!(r"use text, value, hex, json, or a format string such as '%p %o %k %s\n'")),
         }
     }
 
-    fn template(text: &str) -> Result<Self, String> {
+    fn template(text: &str) -> Result<Self> {
         let (mut letters, mut pieces) = (text.chars(), Vec::new());
         while let Some(letter) = letters.next() {
             let next = if matches!(letter, '%' | '\\') { letters.next() } else { None };
@@ -96,10 +97,10 @@ impl Format {
                 ('\\', Some('t')) => Piece::Literal('\t'),
                 ('%' | '\\', _) => {
                     let found: String = [letter].into_iter().chain(next).collect();
-                    return Err(format!(
+                    bail!(
                         r"{} is unknown; use %t %p %o %T %d %k %s %K %S %h %% \n \r \t \\",
                         visible(&found)
-                    ));
+                    );
                 }
                 _ => Piece::Literal(letter),
             });
@@ -136,7 +137,9 @@ impl Printer {
         let format = match (output, args.format.clone()) {
             (Output::Table | Output::Wide, format) => format.unwrap_or(Format::Text),
             (Output::Json | Output::Yaml, None | Some(Format::Json)) => Format::Json,
-            (Output::Name, None) => Format::template("%t-%p:%o\n").map_err(CommandError::Internal)?,
+            (Output::Name, None) => {
+                Format::template("%t-%p:%o\n").map_err(|error| CommandError::Internal(error.to_string()))?
+            }
             _ => return usage("--format and --output both choose the format; pass only one of them"),
         };
         if args.raw && is_terminal {

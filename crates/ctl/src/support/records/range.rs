@@ -1,5 +1,6 @@
 //! The arguments that select the records to read.
 
+use anyhow::{Result, bail};
 use chronik_admin_types::v1::IsolationLevel;
 use chronik_util::input;
 use chronik_util::time::Time;
@@ -83,14 +84,14 @@ impl RangeArgs {
     }
 
     /// Rejects a range that ends before it starts.
-    pub(super) fn check(&self) -> Result<(), String> {
+    pub(super) fn check(&self) -> Result<()> {
         let is_reversed =
             |start: Option<i64>, end: Option<i64>| start.zip(end).is_some_and(|(start, end)| end < start);
         if is_reversed(self.offset, self.until_offset) {
-            return Err("--until-offset is below --offset; swap them".into());
+            bail!("--until-offset is below --offset; swap them");
         }
         if is_reversed(self.since(), self.until()) {
-            return Err("--until is earlier than --since; swap them".into());
+            bail!("--until is earlier than --since; swap them");
         }
         Ok(())
     }

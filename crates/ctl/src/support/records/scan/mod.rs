@@ -124,7 +124,7 @@ impl<'a> Scan<'a> {
         print: &PrintArgs,
         search: Option<(SearchFilter, Vec<Condition>)>,
     ) -> Result<Self, CommandError> {
-        range.check().map_err(CommandError::Usage)?;
+        range.check().map_err(CommandError::usage)?;
         let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
         let (mut filter, conditions) = search.unzip();
         let conditions = conditions.unwrap_or_default();
