@@ -158,7 +158,6 @@ pub enum ErrorCode {
     UnsteerableClient,
     UserExists,
     VerificationFailed,
-    VerificationIncomplete,
     VolumeImpaired,
     WrongNode,
 
