@@ -69,7 +69,7 @@ pub use error::StartError;
 pub use host::Host;
 use listen::{bind, bind_on};
 use member::{Duplicate, Member};
-use member::{founders, start_metadata, timing};
+use member::{founders, known_levels, start_metadata, timing};
 pub use metadata_recovery::{RecoveryError, recover_metadata};
 use port_tls::PortTls;
 use port_tls::open_node_tls;
