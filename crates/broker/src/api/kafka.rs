@@ -185,13 +185,8 @@ impl Backend for Node {
         self.context.metadata.image().topic_by_id(&id).map(|t| self.topics.topic_info(t))
     }
 
-    fn auto_create(
-        &self,
-        by: Identity,
-        names: Vec<String>,
-    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static {
-        let topics = self.topics.clone();
-        async move { topics.auto_create_topics(&by, names).await }
+    async fn auto_create(&self, by: Identity, names: Vec<String>) -> Vec<Result<(), ResponseError>> {
+        self.topics.auto_create_topics(&by, names).await
     }
 
     fn produce(

@@ -20,59 +20,51 @@ impl ShareGroupApi for Node {
         &self.consumer_groups.share_sessions
     }
 
-    fn share_group_partitions(
-        &self,
-        group: String,
-    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send + 'static {
-        let groups = self.consumer_groups.clone();
-        async move { groups.coordinator.share_partitions(&group).await }
+    async fn share_group_partitions(&self, group: String) -> Result<Vec<(Uuid, i32)>, ResponseError> {
+        self.consumer_groups.coordinator.share_partitions(&group).await
     }
 
-    fn share_positions(
+    async fn share_positions(
         &self,
         group: String,
         partitions: Vec<(Uuid, i32)>,
         with_states: bool,
-    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static {
+    ) -> Vec<Result<SharePosition, ResponseError>> {
         let leaders = SharePartitions::new(self.context.clone());
-        async move {
-            let described = if with_states {
-                leaders.export(&group, &partitions).await
-            } else {
-                let described = leaders.describe(&group, &partitions).await.into_iter();
-                described.map(|result| result.map(|at| (at, None))).collect()
-            };
-            described
-                .into_iter()
-                .map(|result| {
-                    result.map(|(at, state)| SharePosition {
-                        start_offset: at.start_offset,
-                        leader_epoch: at.leader_epoch,
-                        lag: at.lag,
-                        state,
-                    })
+        let described = if with_states {
+            leaders.export(&group, &partitions).await
+        } else {
+            let described = leaders.describe(&group, &partitions).await.into_iter();
+            described.map(|result| result.map(|at| (at, None))).collect()
+        };
+        described
+            .into_iter()
+            .map(|result| {
+                result.map(|(at, state)| SharePosition {
+                    start_offset: at.start_offset,
+                    leader_epoch: at.leader_epoch,
+                    lag: at.lag,
+                    state,
                 })
-                .collect()
-        }
+            })
+            .collect()
     }
 
-    fn alter_share_offsets(
+    async fn alter_share_offsets(
         &self,
         by: Identity,
         group: String,
         offsets: Vec<((Uuid, i32), i64)>,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static {
-        let groups = self.consumer_groups.clone();
-        async move { groups.alter_share_offsets(&by, &group, offsets).await }
+    ) -> Result<(), ResponseError> {
+        self.consumer_groups.alter_share_offsets(&by, &group, offsets).await
     }
 
-    fn delete_share_offsets(
+    async fn delete_share_offsets(
         &self,
         by: Identity,
         group: String,
         topics: BTreeSet<Uuid>,
-    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send + 'static {
-        let groups = self.consumer_groups.clone();
-        async move { groups.delete_share_offsets(&by, &group, topics).await }
+    ) -> Result<BTreeSet<Uuid>, ResponseError> {
+        self.consumer_groups.delete_share_offsets(&by, &group, topics).await
     }
 }

@@ -57,28 +57,19 @@ impl TransactionApi for Node {
         async move { service.coordinator.end(&id, producer, outcome, protocol).await.map(outside) }
     }
 
-    fn describe_transaction(
-        &self,
-        id: String,
-    ) -> impl Future<Output = Result<TransactionInfo, ResponseError>> + Send + 'static {
-        let service = self.transactions.clone();
-        async move { Ok(info(&id, &service.coordinator.describe(&id).await?)) }
+    async fn describe_transaction(&self, id: String) -> Result<TransactionInfo, ResponseError> {
+        Ok(info(&id, &self.transactions.coordinator.describe(&id).await?))
     }
 
-    fn list_transactions(
-        &self,
-    ) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send + 'static {
-        let service = self.transactions.clone();
-        async move {
-            let coordinator = &service.coordinator;
-            let list = |partition| async move {
-                coordinator.confirm_leadership(partition).await?;
-                coordinator.list(partition, false, |id, known| Some(info(id, known))).await
-            };
-            let lists = try_join_all(coordinator.follow_leadership().into_iter().map(list)).await;
-            // This is the one error after which clients ask again.
-            Ok(lists.map_err(|_| ResponseError::CoordinatorLoadInProgress)?.into_iter().flatten().collect())
-        }
+    async fn list_transactions(&self) -> Result<Vec<TransactionInfo>, ResponseError> {
+        let coordinator = &self.transactions.coordinator;
+        let list = |partition| async move {
+            coordinator.confirm_leadership(partition).await?;
+            coordinator.list(partition, false, |id, known| Some(info(id, known))).await
+        };
+        let lists = try_join_all(coordinator.follow_leadership().into_iter().map(list)).await;
+        // This is the one error after which clients ask again.
+        Ok(lists.map_err(|_| ResponseError::CoordinatorLoadInProgress)?.into_iter().flatten().collect())
     }
 
     fn describe_producers(&self, topic: &str, partition: i32) -> Result<Vec<ProducerInfo>, ResponseError> {
@@ -95,29 +86,22 @@ impl TransactionApi for Node {
         Ok(partition.active_producers().into_iter().map(info).collect())
     }
 
-    fn abort_transaction(
+    async fn abort_transaction(
         &self,
         by: Identity,
         (topic, index): (String, i32),
         producer: ProducerIdentity,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static {
-        let node = self.clone();
-        async move {
-            let group = node
-                .context
-                .metadata
-                .group_of(&topic, index)
-                .ok_or(ResponseError::UnknownTopicOrPartition)?;
-            let note =
-                node.audit.note(&by, "transaction.abort", Object::Partition(topic.clone(), index), false);
-            let aborted = node.transactions.abort_in(group, inside(producer)).await;
-            if aborted == Ok(false) {
-                note.withdraw();
-            } else {
-                node.audit.end(note, aborted.err());
-            }
-            aborted.map(drop)
+    ) -> Result<(), ResponseError> {
+        let group =
+            self.context.metadata.group_of(&topic, index).ok_or(ResponseError::UnknownTopicOrPartition)?;
+        let note = self.audit.note(&by, "transaction.abort", Object::Partition(topic.clone(), index), false);
+        let aborted = self.transactions.abort_in(group, inside(producer)).await;
+        if aborted == Ok(false) {
+            note.withdraw();
+        } else {
+            self.audit.end(note, aborted.err());
         }
+        aborted.map(drop)
     }
 }
 

@@ -10,6 +10,8 @@
 //! - The future may be dropped at any time, because the client has gone. Then nothing may remain but work
 //!   that the node has already accepted.
 //!
+//! A future is `'static` if a handler returns it as the pending response. The others borrow the node.
+//!
 //! Methods that change the cluster take `by`, the client that asked for the change, for the audit log.
 
 mod admin;
@@ -167,7 +169,7 @@ pub trait Backend:
         &self,
         by: Identity,
         names: Vec<String>,
-    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static;
+    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send;
 
     /// Appends the batches of one Produce request. Resolves to one outcome for each, in order.
     fn produce(

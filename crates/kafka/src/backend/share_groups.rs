@@ -34,7 +34,7 @@ pub trait ShareGroupApi {
     fn share_group_partitions(
         &self,
         group: String,
-    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send + 'static;
+    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send;
 
     /// Returns the position of any group in each partition, in order.
     fn share_positions(
@@ -42,7 +42,7 @@ pub trait ShareGroupApi {
         group: String,
         partitions: Vec<(Uuid, i32)>,
         with_states: bool,
-    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static;
+    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send;
 
     /// Sets start offsets of a group without members, which is created if need be. -1 unsets an offset.
     fn alter_share_offsets(
@@ -50,7 +50,7 @@ pub trait ShareGroupApi {
         by: Identity,
         group: String,
         offsets: Vec<((Uuid, i32), i64)>,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static;
+    ) -> impl Future<Output = Result<(), ResponseError>> + Send;
 
     /// Deletes the state of a group without members in these topics. Resolves with those in which it had any.
     fn delete_share_offsets(
@@ -58,5 +58,5 @@ pub trait ShareGroupApi {
         by: Identity,
         group: String,
         topics: BTreeSet<Uuid>,
-    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send + 'static;
+    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send;
 }

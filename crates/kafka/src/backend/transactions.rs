@@ -88,12 +88,10 @@ pub trait TransactionApi {
     fn describe_transaction(
         &self,
         id: String,
-    ) -> impl Future<Output = Result<TransactionInfo, ResponseError>> + Send + 'static;
+    ) -> impl Future<Output = Result<TransactionInfo, ResponseError>> + Send;
 
     /// Lists all transactional ids that this node coordinates.
-    fn list_transactions(
-        &self,
-    ) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send + 'static;
+    fn list_transactions(&self) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send;
 
     /// The producers that this node's replica of a partition knows.
     fn describe_producers(&self, topic: &str, partition: i32) -> Result<Vec<ProducerInfo>, ResponseError>;
@@ -104,5 +102,5 @@ pub trait TransactionApi {
         by: Identity,
         partition: (String, i32),
         producer: ProducerIdentity,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static;
+    ) -> impl Future<Output = Result<(), ResponseError>> + Send;
 }

@@ -179,7 +179,7 @@ impl Backend for Node {
         &self,
         _by: Identity,
         names: Vec<String>,
-    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send + 'static {
+    ) -> impl Future<Output = Vec<Result<(), ResponseError>>> + Send {
         let mut state = self.0.state.lock();
         let create = |name: String| {
             if name == FORBIDDEN {

@@ -123,7 +123,7 @@ impl ShareGroupApi for Node {
     fn share_group_partitions(
         &self,
         _: String,
-    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send + 'static {
+    ) -> impl Future<Output = Result<Vec<(Uuid, i32)>, ResponseError>> + Send {
         ready(Ok(vec![(TOPIC_ID, 0), (TOPIC_ID, ELSEWHERE)]))
     }
 
@@ -132,7 +132,7 @@ impl ShareGroupApi for Node {
         _: String,
         partitions: Vec<(Uuid, i32)>,
         with_states: bool,
-    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send + 'static {
+    ) -> impl Future<Output = Vec<Result<SharePosition, ResponseError>>> + Send {
         let position = |(_, index)| match index {
             ELSEWHERE => Err(ResponseError::LeaderNotAvailable),
             _ => Ok(SharePosition {
@@ -150,7 +150,7 @@ impl ShareGroupApi for Node {
         _: Identity,
         _: String,
         _: Vec<((Uuid, i32), i64)>,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static {
+    ) -> impl Future<Output = Result<(), ResponseError>> + Send {
         ready(Ok(()))
     }
 
@@ -159,7 +159,7 @@ impl ShareGroupApi for Node {
         _: Identity,
         _: String,
         topics: BTreeSet<Uuid>,
-    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send + 'static {
+    ) -> impl Future<Output = Result<BTreeSet<Uuid>, ResponseError>> + Send {
         ready(Ok(topics))
     }
 }

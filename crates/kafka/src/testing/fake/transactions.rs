@@ -51,13 +51,11 @@ impl TransactionApi for Node {
     fn describe_transaction(
         &self,
         id: String,
-    ) -> impl Future<Output = Result<TransactionInfo, ResponseError>> + Send + 'static {
+    ) -> impl Future<Output = Result<TransactionInfo, ResponseError>> + Send {
         ready(Ok(open(id)))
     }
 
-    fn list_transactions(
-        &self,
-    ) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send + 'static {
+    fn list_transactions(&self) -> impl Future<Output = Result<Vec<TransactionInfo>, ResponseError>> + Send {
         ready(Ok(vec![open("tx".to_owned())]))
     }
 
@@ -76,7 +74,7 @@ impl TransactionApi for Node {
         _: Identity,
         _: (String, i32),
         producer: ProducerIdentity,
-    ) -> impl Future<Output = Result<(), ResponseError>> + Send + 'static {
+    ) -> impl Future<Output = Result<(), ResponseError>> + Send {
         ready(check(producer))
     }
 }
