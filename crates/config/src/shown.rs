@@ -87,11 +87,6 @@ pub(super) fn at<T>(setting: &Setting<T>) -> Option<&Origin> {
 }
 
 impl NodeConfig {
-    /// Returns a warning if `data_dir` of the configuration file is not the directory in use.
-    pub fn data_dir_warning(&self) -> Option<&str> {
-        self.origins.data_dir_warning.as_deref()
-    }
-
     /// Returns a warning for each variable or setting that the node ignores. None has the value of a secret.
     pub fn warnings(&self) -> impl Iterator<Item = &str> {
         self.origins.data_dir_warning.iter().chain(&self.origins.variable_warnings).map(String::as_str)

@@ -128,6 +128,7 @@ pub struct PartitionState {
     /// Never before the first record that exists or can be undeleted.
     local_log_start: i64,
     end: i64,
+    /// The number of batches in the log that no leader should have accepted; see [`PartitionState::apply`].
     out_of_sequence: u64,
     cleaning: Option<Cleaning>,
     validated_from: Option<i64>,
@@ -194,11 +195,6 @@ impl PartitionState {
     /// entry in which the prefix ends may still have some.
     pub fn aborted_for_cleaning(&self, below: i64) -> AbortedRecords {
         AbortedRecords::within(&self.transactions, self.prefix.end()..below)
-    }
-
-    /// The number of batches in the log that no leader should have accepted; see [`PartitionState::apply`].
-    pub fn out_of_sequence(&self) -> u64 {
-        self.out_of_sequence
     }
 
     /// What is to be cleaned; `None` if nothing ever was.

@@ -465,7 +465,7 @@ fn the_file_overrides_the_directory_of_the_image_unless_that_has_data() {
     let loaded = |variable, file| {
         let variables = [(variable, image.path().to_str().unwrap()), ("CHRONIK_CONFIG_TOML", file)];
         let config = load(&Flags::default(), &variables.into_iter().collect()).unwrap();
-        (config.data_dir == image.path(), config.data_dir_warning().is_some())
+        (config.data_dir == image.path(), config.origins.data_dir_warning.is_some())
     };
     let file = "data_dir = \"/disk\"";
     assert_eq!(loaded("CHRONIK_DEFAULT_DATA_DIR", ""), (true, false));

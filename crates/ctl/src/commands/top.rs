@@ -17,7 +17,7 @@ use strum::IntoEnumIterator;
 
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::Risk;
-use crate::support::contexts::{Colour, InUse};
+use crate::support::contexts::InUse;
 use crate::support::proto_files::ProtoArgs;
 use crate::support::schema_registry::RegistrySettings;
 
@@ -153,15 +153,7 @@ pub(crate) fn theme(environment: &Environment, ascii: bool) -> Theme {
 
 /// Converts the context for the dashboard.
 fn shown(in_use: &InUse) -> chronik_tui::Context {
-    let colour = in_use.context.colour.map(|colour| match colour {
-        Colour::Red => chronik_tui::Colour::Red,
-        Colour::Green => chronik_tui::Colour::Green,
-        Colour::Yellow => chronik_tui::Colour::Yellow,
-        Colour::Blue => chronik_tui::Colour::Blue,
-        Colour::Magenta => chronik_tui::Colour::Magenta,
-        Colour::Cyan => chronik_tui::Colour::Cyan,
-    });
-    chronik_tui::Context { name: in_use.name.clone(), colour }
+    chronik_tui::Context { name: in_use.name.clone(), colour: in_use.context.colour }
 }
 
 fn may_arm(call: &Call<'_>) -> Result<(), CommandError> {
@@ -190,7 +182,8 @@ mod tests {
     use crate::support::target::Target;
 
     fn context(protected: bool, read_only: bool) -> InUse {
-        let context = Context { protected, read_only, colour: Some(Colour::Red), ..Context::default() };
+        let context =
+            Context { protected, read_only, colour: Some(chronik_tui::Colour::Red), ..Context::default() };
         InUse { name: "prod".into(), context, named_by_flag: true }
     }
 

@@ -11,8 +11,8 @@ use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
 use chronik_config::Environment;
 use chronik_login::{Login, Provider};
+use chronik_tui::Colour;
 use chronik_util::{CommandLine, text_file};
-use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use super::schema_registry::RegistrySettings;
@@ -82,18 +82,6 @@ impl Context {
         AdminUrl::parse_all(self.admin.iter().map(String::as_str), has_tls_option)
             .map_err(CommandError::Usage)
     }
-}
-
-/// A colour that every terminal has.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Colour {
-    Red,
-    Green,
-    Yellow,
-    Blue,
-    Magenta,
-    Cyan,
 }
 
 /// The contexts file of a user.

@@ -133,10 +133,10 @@ fn a_duplicate_that_reached_the_log_is_counted() {
     let mut state = PartitionState::new();
     assert_eq!(state.apply(&entry(at(1, 1), 0, 1, &body)), Ok(0));
     assert_eq!(state.apply(&entry(at(2, 2), 1, 1, &body)), Ok(1));
-    assert_eq!((state.high_watermark(), state.out_of_sequence()), (2, 1));
+    assert_eq!((state.high_watermark(), state.out_of_sequence), (2, 1));
     state.out_of_sequence = u64::MAX;
     assert_eq!(state.apply(&entry(at(2, 3), 2, 1, &body)), Ok(1));
-    assert_eq!(state.out_of_sequence(), u64::MAX);
+    assert_eq!(state.out_of_sequence, u64::MAX);
 }
 
 #[test]

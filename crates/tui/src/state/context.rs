@@ -1,5 +1,8 @@
 //! The name that the user has given to the cluster, and the flags that address it.
 
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+
 use super::State;
 use crate::event::Link;
 
@@ -30,7 +33,8 @@ pub struct Context {
 }
 
 /// A colour that every terminal has.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "they are called as they look")]
 pub enum Colour {
     Red,

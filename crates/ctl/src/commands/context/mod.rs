@@ -5,12 +5,13 @@ mod login;
 use std::path::PathBuf;
 
 use chronik_common::admin::command::{CommandError, Output, Report, present};
+use chronik_tui::Colour;
 use clap::{Args, Subcommand};
 
 use self::login::{LoginArgs, LogoutArgs, end_login};
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::contexts::{Colour, Context, Contexts, File, make_absolute, unknown};
+use crate::support::contexts::{Context, Contexts, File, make_absolute, unknown};
 use crate::support::schema_registry::RegistrySettings;
 use crate::support::table::{Column, facts, known, prose, render, text, word};
 

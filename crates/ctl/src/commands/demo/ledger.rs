@@ -5,6 +5,8 @@
 use std::fmt;
 use std::time::{Duration, Instant};
 
+use chronik_util::units::grouped;
+
 /// Counts acknowledged records, and measures how long writes are interrupted after a node was killed.
 #[derive(Debug)]
 pub struct Ledger {
@@ -146,19 +148,6 @@ impl fmt::Display for Checked {
         let [acknowledged, lost, misplaced] = [self.acknowledged, self.lost, self.misplaced].map(grouped);
         write!(f, "{acknowledged} records acknowledged, {lost} lost, {misplaced} duplicated or out of order.")
     }
-}
-
-/// Renders a number as `1,204,331`.
-pub fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::with_capacity(digits.len() * 4 / 3);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 #[cfg(test)]

@@ -7,11 +7,12 @@ use anyhow::{Result, anyhow};
 use chronik_admin_types::Status;
 use chronik_admin_types::v1::STATUS;
 use chronik_common::admin::AdminClient;
+use chronik_util::units::grouped;
 use futures::future::{BoxFuture, FutureExt};
 use tokio::time::{sleep, timeout};
 
 use super::cluster::Cluster;
-use super::ledger::{Ledger, grouped};
+use super::ledger::Ledger;
 use super::load::open;
 
 /// How long the nodes may take to recover.
