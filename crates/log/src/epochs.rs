@@ -51,11 +51,6 @@ impl EpochTable {
         self.starts.last().copied()
     }
 
-    /// All boundaries, oldest first.
-    pub fn starts(&self) -> &[EpochStart] {
-        &self.starts
-    }
-
     /// The epoch of the record at `offset`, if the table reaches back to it.
     pub fn epoch_of(&self, offset: i64) -> Option<i32> {
         let after = self.starts.partition_point(|start| start.offset <= offset);
@@ -135,7 +130,7 @@ mod tests {
     }
 
     fn pairs(table: &EpochTable) -> Vec<(i32, i64)> {
-        table.starts().iter().map(|start| (start.epoch, start.offset)).collect()
+        table.starts.iter().map(|start| (start.epoch, start.offset)).collect()
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The batches of idempotent producers that the leader has proposed and that are not applied yet.
 //!
 //! A producer may have several batches in flight, so the next one must be checked against those, not only
-//! against the applied state. Only the leader of a term tracks them. They must be reset when leadership is
-//! lost or won, since only the log says what became of the proposals.
+//! against the applied state. Only the leader of a term tracks them. Each term starts with none, since
+//! only the log says what became of earlier proposals.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -92,13 +92,6 @@ impl InFlightBatches {
         }
     }
 
-    /// Removes all batches. Must be called on a change of term.
-    pub fn reset(&mut self) {
-        self.only = None;
-        self.producers.clear();
-        self.order.clear();
-    }
-
     /// Number of batches in flight.
     pub fn len(&self) -> usize {
         self.only.iter().len() + self.order.len()
@@ -162,16 +155,6 @@ mod tests {
         pending.push(batch(1, 0, 0), 15, 77);
         assert_eq!(pending.check(&applied, &batch(0, 5, 5)), Verdict::Fenced { epoch: 1 });
         assert_eq!(pending.check(&applied, &batch(0, 0, 4)), Verdict::Fenced { epoch: 1 });
-    }
-
-    #[test]
-    fn after_a_reset_only_the_applied_state_counts() {
-        let (mut applied, mut pending) = (Producers::default(), InFlightBatches::default());
-        applied.record(&batch(0, 0, 4), 10, 99, &Transactions::default());
-        pending.push(batch(0, 5, 5), 15, 77);
-        pending.reset();
-        assert_eq!(pending.check(&applied, &batch(0, 5, 5)), Verdict::Accept);
-        assert_eq!(pending.check(&applied, &batch(0, 6, 6)), Verdict::OutOfOrder { expected: 5 });
     }
 
     /// The model keeps every accepted batch of every producer, and derives each verdict from the whole
@@ -273,7 +256,7 @@ mod tests {
                         None
                     }
                     Step::Reset => {
-                        pending.reset();
+                        pending = InFlightBatches::default();
                         let lost = model.accepted.split_off(model.applied);
                         // The clients send the lost batches again.
                         for (batch, _) in lost.iter().rev() {

@@ -99,11 +99,6 @@ impl Peers {
         self.inner.me
     }
 
-    /// The cluster's id.
-    pub fn cluster_id(&self) -> &str {
-        &self.inner.cluster_id
-    }
-
     /// Connects to a peer, or reconnects if its address has changed. Links to the old address are closed.
     pub fn connect(&self, peer: i32, address: &PeerAddress) {
         let mut peers = self.inner.peers.write();
