@@ -1,9 +1,10 @@
 //! Each test applies a log and checks the state that follows from it.
 
-use bytes::{Bytes, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use proptest::prelude::*;
 
 use super::*;
+use crate::wire::{put_i64, put_u64};
 use crate::{BatchBuilder, Sequenced, Verdict};
 
 fn batch(timestamps: &[i64], producer: Option<Sequenced>) -> Bytes {
