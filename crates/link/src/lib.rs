@@ -1,4 +1,4 @@
-//! The cluster link: what is read from a source cluster, and what is made of it. `broker/link` runs it on a node, and
+//! The cluster link: what is read from a source cluster, and what is made of it. `links` runs it on a node, and
 //! the README has the design.
 //!
 //! | module | subject |

@@ -136,9 +136,8 @@ pub fn level_of(command: &Command) -> Level {
             };
             if changes.iter().any(is_new) { 11 } else { 10 }
         }
-        Command::AlterClientMetrics { name: _, changes: _ } => 14,
-        Command::AlterGroupConfig { group: _, changes: _ } => 12,
-        Command::AlterNodeSettings { node: _, changes: _ } => 12,
+        Command::AlterGroupConfig { group: _, changes: _ }
+        | Command::AlterNodeSettings { node: _, changes: _ } => 12,
         Command::NoteProgress { id: _, progress: _ } => 6,
         Command::SetTopicAside { id: _, now_ms: _ }
         | Command::ForgetTopics { topics: _ }
@@ -183,7 +182,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::SetRepairPhase { id: _, phase: _ } => REPAIR_LEVEL,
         Command::RenewBroker { id: _, directory_id: _, replaces: _, renewal: _ } => RENEWAL_LEVEL,
         Command::RemoveInitialVoter { id: _, directory_id: _ } => PLACEMENT_LEVEL,
-        Command::SetArchiveId { id: _ } => 14,
+        Command::SetArchiveId { id: _ } | Command::AlterClientMetrics { name: _, changes: _ } => 14,
         Command::RecordTransactionCheck { check } if check.needs_acknowledgement => SAFEGUARD_LEVEL,
         Command::Promote { max_ends, .. } if !max_ends.is_empty() => SAFEGUARD_LEVEL,
         Command::RecordUnknownOutcome { group: _, outcome: _ }

@@ -385,6 +385,7 @@ pub struct RestoredTopic {
 /// `POST /admin/v1/promote`: promotes a standby so that it accepts writes. The body may be empty.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent flags")]
 pub struct PromoteRequest {
     /// Skip the final read of the archive; use when the object store is also lost.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

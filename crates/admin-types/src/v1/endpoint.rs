@@ -246,6 +246,7 @@ impl<Q, R, const N: usize> Endpoint<Q, R, N> {
     ///
     /// # Panics
     /// The operation is a read. In a constant, that is an error of the compiler.
+    #[expect(clippy::expect_used, reason = "the routes are built once, and every test of a node builds them")]
     pub const fn action(&self) -> AuditAction {
         self.declaration.action.expect("a read has no audit action")
     }

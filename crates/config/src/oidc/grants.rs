@@ -109,7 +109,7 @@ impl Grant {
         let (claim, value) =
             (section.required("claim", claim)?.value, section.required("value", value)?.value);
         let role = one_of(&section.required("role", role)?)?;
-        let allow = section.texts("allow")?.iter().map(|right| one_of(right)).collect::<Result<_, _>>()?;
+        let allow = section.texts("allow")?.iter().map(one_of).collect::<Result<_, _>>()?;
         let binding = match (section.text("principal")?, section.text("principal_claim")?) {
             (Some(_), Some(claim)) => {
                 let (problem, remedy) = ("principal is also set", "keep one of the two");

@@ -397,7 +397,7 @@ pub(super) fn records_of(
 ) -> Result<Vec<StateRecord>, ResponseError> {
     let record = |((topic, partition), offset): &OffsetChange| {
         let key = Key::Offset { group: group.clone(), topic: topic.clone(), partition: *partition };
-        Ok((key.encode()?, offset.as_ref().map(|offset| offset.encode()).transpose()?))
+        Ok((key.encode()?, offset.as_ref().map(CommittedOffset::encode).transpose()?))
     };
     changes.iter().map(record).collect::<Result<_, RecordError>>().map_err(|error| {
         tracing::warn!(%group, %error, "offsets cannot be stored");

@@ -32,7 +32,6 @@ pub enum ShareOffsetReset {
 
 /// The settings of a share group that the leaders of its partitions apply. The defaults are Kafka's.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct ShareSettings {
     /// `share.record.lock.duration.ms`.
     pub lock_duration: Duration,

@@ -27,7 +27,6 @@ pub struct Now {
 
 /// The group's settings. The default allows no acquisition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct SharePolicy {
     /// How long a lock lasts.
     pub lock_duration: Duration,
