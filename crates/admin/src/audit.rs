@@ -173,52 +173,49 @@ impl Audit<'_> {
     }
 
     /// Runs the change and records its result.
-    pub(crate) async fn record<T>(
+    pub(crate) fn record<T>(
         self,
         change: impl Future<Output = Result<T, impl Into<ApiError>>>,
-    ) -> Result<Audited<T>, ApiError> {
-        self.record_with(change, |_, _| Some(OK)).await
+    ) -> impl Future<Output = Result<Audited<T>, ApiError>> {
+        self.record_with(Box::pin(change), |_, _| Some(OK))
     }
 
     /// Like [`Self::record`], for a change that starts an operation; records the operation's id.
-    pub(crate) async fn record_operation(
+    pub(crate) fn record_operation(
         self,
         change: impl Future<Output = Result<OperationView, impl Into<ApiError>>>,
-    ) -> Result<Audited<OperationView>, ApiError> {
-        self.record_with(change, |note, operation| {
+    ) -> impl Future<Output = Result<Audited<OperationView>, ApiError>> {
+        self.record_with(Box::pin(change), |note, operation| {
             note.starts(operation.operation_id);
             Some(OK)
         })
-        .await
     }
 
     /// Like [`Self::record`], for a change of values that are not in the metadata; records these values.
-    pub(crate) async fn record_values<T>(
+    pub(crate) fn record_values<T>(
         self,
         change: impl Future<Output = Result<T, impl Into<ApiError>>>,
         values: impl FnOnce(&T) -> Vec<ChangedValue>,
-    ) -> Result<Audited<T>, ApiError> {
-        self.record_with(change, |note, result| {
+    ) -> impl Future<Output = Result<Audited<T>, ApiError>> {
+        self.record_with(Box::pin(change), |note, result| {
             note.changes(values(result));
             Some(OK)
         })
-        .await
     }
 
     /// Like [`Self::record_values`], for a request that changes nothing but these values. Without any, its result is
     /// `unchanged`, and it causes no event.
-    pub(crate) async fn record_effects<T>(
+    pub(crate) fn record_effects<T>(
         self,
         change: impl Future<Output = Result<T, impl Into<ApiError>>>,
         effects: impl FnOnce(&T) -> Vec<ChangedValue>,
-    ) -> Result<Audited<T>, ApiError> {
-        self.record_with(change, |note, result| {
+    ) -> impl Future<Output = Result<Audited<T>, ApiError>> {
+        self.record_with(Box::pin(change), |note, result| {
             let values = effects(result);
             let outcome = if values.is_empty() { "unchanged" } else { OK };
             note.changes(values);
             Some(outcome)
         })
-        .await
     }
 
     /// Runs the change. After a success, `complete` adds to the entry and returns its result, or `None` if a later

@@ -13,6 +13,7 @@
 //! Must never: purge what has not been applied here, or what is still served.
 
 use std::collections::{HashMap, HashSet};
+use std::hash::BuildHasher;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -86,7 +87,10 @@ impl Due {
 }
 
 /// Lets the next pass repeat the purges that have failed, and returns the outcome of this one.
-pub fn conclude(failures: &[PurgeFailure], tried: &mut HashMap<GroupId, u64>) -> anyhow::Result<()> {
+pub fn conclude(
+    failures: &[PurgeFailure],
+    tried: &mut HashMap<GroupId, u64, impl BuildHasher>,
+) -> anyhow::Result<()> {
     for (group, _) in failures {
         tried.remove(group);
     }

@@ -58,6 +58,7 @@ pub struct VolumeReport {
 
 /// The report of one node.
 #[derive(Clone, PartialEq, Message)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct NodeReport {
     /// The node.
     #[prost(int32, tag = "1")]

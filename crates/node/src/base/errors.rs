@@ -68,6 +68,7 @@ impl ServiceError {
         Self { kind, code, title: None, message: message.into(), remedy: remedy.into() }
     }
 
+    #[must_use]
     pub fn with_title(self, title: &'static str) -> Self {
         Self { title: Some(title), ..self }
     }

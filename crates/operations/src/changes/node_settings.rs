@@ -226,7 +226,7 @@ fn rejection(context: &Context, error: &LiveError) -> ServiceError {
         LiveError::Unknown { similar: Some(similar), .. } => {
             (UnknownSetting, format!("did you mean {similar}?"))
         }
-        _ => (UnknownSetting, changeable()),
+        LiveError::Unknown { .. } => (UnknownSetting, changeable()),
     };
     invalid(code, error.to_string(), remedy)
 }

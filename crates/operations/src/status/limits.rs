@@ -1,4 +1,4 @@
-//! Collects the usage of all [limits](chronik_limits as limits) from the services that enforce them.
+//! Collects the usage of all [limits](chronik_limits) from the services that enforce them.
 
 use chronik_limits::Usage;
 use chronik_status::LimitReport;

@@ -21,7 +21,7 @@ pub(crate) struct Query {
 impl Query {
     /// Parses the query of a request, which may have the parameters that its endpoint declares.
     pub(crate) fn declared(call: &Call) -> Result<Self, ApiError> {
-        Self::of(&call.head.uri, &Vec::from_iter(call.declaration.query.iter().map(|(name, _)| *name)))
+        Self::of(&call.head.uri, &call.declaration.query.iter().map(|(name, _)| *name).collect::<Vec<_>>())
     }
 
     /// Parses the query of an address. `known` are the parameters that the route has.

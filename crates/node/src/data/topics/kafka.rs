@@ -88,7 +88,7 @@ impl Topics {
                 self.log_rejected_creation(by, &name);
                 return Err(ResponseError::UnknownTopicOrPartition);
             }
-            let object = Object::Topic(name.to_owned());
+            let object = Object::Topic(name.clone());
             let new = NewTopic { name, ..NewTopic::default() };
             let id = || auto_created::marked((self.context.new_id)());
             let created =

@@ -93,9 +93,7 @@ pub async fn resume_archiving(mut session: Session, role: CopyRole) -> Result<()
         report.findings.into_iter().find(|finding| finding.code == "archive_paused")
     });
     let resume = async move |node: Node| {
-        let mut request = TimelineRequest::default();
-        request.role = Some(role);
-        node.resume_archiving(request).await
+        node.resume_archiving(TimelineRequest { role: Some(role), ..TimelineRequest::default() }).await
     };
     until!("archiving is resumed", session.call_any(resume).await?.ok());
     session.trace(format_args!("resumes archiving"));

@@ -20,7 +20,7 @@ use super::link::Clusters;
 use super::queues::Consumers;
 use super::requests::{batch, until};
 use super::{TABLE, Workload};
-use crate::commands::{Commands, Queries};
+use crate::commands::Commands;
 use crate::dns::Dns;
 use crate::parts::Part;
 
