@@ -196,7 +196,7 @@ mod tests {
             let changes = recorder.waiting(usize::MAX).into_iter().filter_map(Entry::into_change);
             changes.map(|entry| (entry.values_text(), entry.times, entry.result)).collect()
         };
-        let begin = || log.begin(READ_RECORDS, "orders", None);
+        let begin = || log.begin(&Principal::bootstrap(), String::new(), READ_RECORDS, "orders", None);
         for page in 0..1_000 {
             begin().succeed(page % 2, i64::from(page)..i64::from(page) + 1);
         }

@@ -36,9 +36,7 @@ async fn objects(node: &TestNode, timeline: &str) -> Vec<Object> {
 }
 
 async fn resume(node: &TestNode, role: Option<CopyRole>) -> Result<ChangedTimeline, ServiceError> {
-    let mut request = TimelineRequest::default();
-    request.role = role;
-    node.node().archive.resume(request).await
+    node.node().archive.resume(TimelineRequest { role, ..TimelineRequest::default() }).await
 }
 
 /// Makes everything in a folder look as if it was written an hour ago.
