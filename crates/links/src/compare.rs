@@ -33,6 +33,7 @@ const COPIED_WITHIN_READINGS: u32 = 4;
 pub(super) type Comparisons = Runs<(String, Vec<String>), String, Result<LinkComparison, ServiceError>>;
 
 impl Links {
+    /// Starts or polls a comparison of a link's topics with their source. Returns its progress until it is done.
     pub async fn compare(
         self: Arc<Self>,
         link: String,

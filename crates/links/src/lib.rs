@@ -3,7 +3,7 @@
 //!
 //! - [`copier`], [`fetcher`], [`append`]: the leader of each partition copies its batches;
 //! - [`follow`], [`offsets`]: the metadata leader copies topics, settings, ACLs, quotas and group offsets;
-//! - [`manage`], [`promote`], [`seal`], [`reattach`], [`verify`]: the operator's requests;
+//! - [`manage`], [`promote`], [`seal`], [`verify`]: the operator's requests;
 //! - [`exposure`]: protected topics stay protected;
 //! - [`status`]: lag, health and metrics;
 //! - [`survey`], [`evidence`], [`compare`], [`readiness`]: what the verdicts rest on; [`runs`]: checks that outlast a request.
@@ -80,6 +80,7 @@ struct Remote {
 }
 
 impl Links {
+    /// Creates the service, without connecting to any source.
     pub fn new(
         context: Arc<Context>,
         audit: Audit,
@@ -176,6 +177,7 @@ impl Links {
         run.and_then(|run| run.parse().ok()).unwrap_or_else(|| (self.context.new_id)())
     }
 
+    /// Commits a change of links to the metadata log.
     pub async fn propose(&self, change: LinkChange) -> Result<(), ServiceError> {
         self.context.metadata.propose(change.into(), TIMEOUT).await?;
         Ok(())

@@ -32,6 +32,7 @@ const MAX_BOOTSTRAP: usize = 64;
 /// The lowest rate, in bytes per second. Below it, a single batch would take minutes.
 const MIN_RATE: u64 = 10_000;
 
+/// Finds a link, or returns an error that suggests a similar name.
 pub fn link_named(image: &MetadataImage, name: &str) -> Result<Arc<Link>, ServiceError> {
     image.link_named(name).cloned().ok_or_else(|| {
         let names: Vec<&str> = image.links().map(|link| link.name.as_str()).collect();
@@ -111,6 +112,7 @@ fn check_options(options: &Options, nodes: usize) -> Result<(), ServiceError> {
 }
 
 impl Links {
+    /// Checks the options and the source, and creates a link. By default it selects all topics and groups.
     pub async fn create(
         &self,
         request: NewLinkRequest,
@@ -181,6 +183,7 @@ impl Links {
         Ok(LinkAnswer { topics, not_copied: not_copied.into_iter().map(Into::into).collect(), ..response })
     }
 
+    /// Changes a link's options or its connection. Whatever the request omits stays.
     pub async fn alter(
         &self,
         name: &str,
@@ -226,12 +229,14 @@ impl Links {
         Ok(LinkAnswer { not_copied, ..response })
     }
 
+    /// Pauses a link, or resumes it if `pauses` is false.
     pub async fn pause(&self, name: &str, pauses: bool, dry_run: bool) -> Result<LinkAnswer, ServiceError> {
         let link = link_named(&*self.current_image().await?, name)?;
         let change = if pauses { LinkChange::Pause(link.id) } else { LinkChange::Resume(link.id) };
         self.change(&Link { is_paused: pauses, ..Link::clone(&link) }, change, dry_run).await
     }
 
+    /// Removes a link from the metadata. Its topics stay.
     pub async fn delete(&self, name: &str, dry_run: bool) -> Result<LinkAnswer, ServiceError> {
         let link = link_named(&*self.current_image().await?, name)?;
         self.change(&link, LinkChange::Delete(link.id), dry_run).await

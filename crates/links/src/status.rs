@@ -40,6 +40,7 @@ pub enum LinkCall {
 pub enum LinkReply {
     /// The round comes from the metadata leader.
     Report(Vec<PartitionReport>, Option<Round>),
+    /// The progress or the result of a partition's comparison with its source.
     Verified(Result<LinkVerification, PeerError>),
 }
 
@@ -60,6 +61,7 @@ pub(super) struct Gathered {
 }
 
 impl Links {
+    /// Serves another node's call for a report or a verification.
     pub async fn handle_peer(self: Arc<Self>, call: LinkCall) -> Result<LinkReply, PeerError> {
         Ok(match call {
             LinkCall::Report(link) => self.report(link),
@@ -126,11 +128,13 @@ impl Links {
         LinkInfo { missing_nodes, ..views::detail(image, link, &reports, round) }
     }
 
+    /// Collects a link's status from the nodes, in as much detail as the caller's role allows.
     pub async fn describe(&self, name: &str, caller: &Caller) -> Result<LinkInfo, ServiceError> {
         let image = self.context.metadata.image();
         Ok(self.detail(&image, &*link_named(&image, name)?, caller.role).await)
     }
 
+    /// Lists the links by name, and the copied topics whose link no longer exists.
     pub async fn list(&self) -> v1::Links {
         let image = self.context.metadata.image();
         let details: Vec<_> = image.links().map(|link| self.detail(&image, link, Role::Read)).collect();
@@ -188,6 +192,7 @@ impl Links {
         (report, stopped.len() as u64)
     }
 
+    /// Returns each link's lag, failures and fetched bytes as this node knows them, without calling another.
     pub fn metrics(&self) -> Vec<LinkMetrics> {
         let image = self.context.metadata.image();
         let measure = |link: &Arc<Link>| {

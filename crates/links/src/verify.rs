@@ -106,6 +106,7 @@ async fn hashed(
 }
 
 impl Links {
+    /// Has the leader of a linked partition compare it with its source.
     pub async fn verify(
         self: Arc<Self>,
         topic: &str,

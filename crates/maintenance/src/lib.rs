@@ -65,6 +65,7 @@ pub struct Maintenance {
 }
 
 impl Maintenance {
+    /// Creates the service, and opens the state files of compaction and erasure in the data directory.
     pub fn new(
         context: Arc<Context>,
         history: Arc<History>,

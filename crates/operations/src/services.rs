@@ -32,24 +32,43 @@ use chronik_node::data::usage::Usage;
 /// The services of a node. Cheap to clone.
 #[derive(Clone)]
 pub struct Services {
+    /// The state that all services share.
     pub context: Arc<Context>,
+    /// Appends, reads and deletes records.
     pub records: Arc<Records>,
+    /// Gives operators access to records.
     pub record_access: Arc<RecordAccess>,
+    /// Creates, configures and deletes topics.
     pub topics: Arc<Topics>,
+    /// Previews and makes operators' changes of topics.
     pub topic_changes: Arc<TopicChanges>,
+    /// Reverses recorded changes.
     pub undo: Arc<Undo>,
+    /// Finds the dependants that a change would affect.
     pub dependants: Arc<Dependants>,
+    /// Coordinates groups, and serves operators' requests about them.
     pub consumer_groups: Arc<ConsumerGroups>,
+    /// Coordinates transactions.
     pub transactions: Arc<Transactions>,
+    /// Authenticates and authorizes clients.
     pub access: Arc<Access>,
+    /// Records when topics, users and API keys were last used.
     pub usage: Arc<Usage>,
+    /// Moves replicas and leaderships.
     pub placement: Arc<Placement>,
+    /// Writes and reads the cluster's events.
     pub history: Arc<History>,
+    /// Records who has changed what.
     pub audit: Audit,
+    /// Reports on this node and on the whole cluster.
     pub status: Arc<StatusService>,
+    /// Copies records to the object store, and restores them.
     pub archive: Arc<Archive>,
+    /// Copies topics from other clusters.
     pub links: Arc<Links>,
+    /// Looks after this node's own replicas.
     pub maintenance: Arc<Maintenance>,
+    /// The counters and certificates of this node's ports.
     pub ports: Arc<Ports>,
     /// Which Kafka clients lately used which topic.
     pub clients: Arc<Clients>,

@@ -32,15 +32,20 @@ const FENCED_FOR: Duration = Duration::from_mins(1);
 /// Fences a node's replicas of these partitions, or ends that.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum FenceRequest {
+    /// Fence each replica for a limited time, if it is empty.
     Begin(Vec<GroupId>),
+    /// Lift the fences.
     End(Vec<GroupId>),
 }
 
 /// The response to a [`FenceRequest`]. The greatest one of all replicas counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum FenceOutcome {
+    /// All replicas on the node are fenced, or released, as requested.
     Done,
+    /// A replica cannot be reached.
     Unavailable,
+    /// A replica is not empty, so it was not fenced.
     NotEmpty,
 }
 
@@ -63,6 +68,7 @@ fn replicas_by_node(topic: &Topic) -> BTreeMap<BrokerId, Vec<GroupId>> {
 }
 
 impl Archive {
+    /// Fences or releases this node's replicas, and returns the worst outcome.
     pub fn fence_here(self: Arc<Self>, request: FenceRequest) -> Ready<Result<FenceOutcome, PeerError>> {
         let replica = |group| self.context.partitions.get(group);
         let fence = |group| match replica(group) {

@@ -22,6 +22,7 @@ use crate::restore::searched;
 pub struct ArchivedTransactions {
     /// The transactional ids, by producer id.
     pub ids: HashMap<i64, String>,
+    /// Warnings for the operator, such as about transactions that may be incomplete.
     pub warnings: Vec<String>,
 }
 

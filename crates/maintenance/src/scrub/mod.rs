@@ -385,6 +385,7 @@ impl Maintenance {
         ready(Ok(()))
     }
 
+    /// Writes the progress of scrubbing to disk, on a blocking thread.
     pub async fn save_scrub_states(&self) {
         let scrub_states = self.scrub_states.clone();
         blocking::run(move || scrub_states.save()).await;

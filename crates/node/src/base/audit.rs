@@ -39,6 +39,7 @@ pub struct Audit {
 }
 
 impl Audit {
+    /// Creates an audit log that passes its entries to the history's `recorder`.
     pub fn new(recorder: Arc<Recorder>) -> Self {
         Self { recorder, counter: Arc::default(), deletions: Arc::default() }
     }

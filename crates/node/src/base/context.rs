@@ -49,16 +49,25 @@ pub struct Context {
     /// The configuration at the start. Settings that can change at run time or belong to the cluster are read from
     /// `live_config`.
     pub config: NodeConfig,
+    /// The current configuration, with the changes made at run time.
     pub live_config: Arc<LiveConfig>,
+    /// This node's replica of the cluster's metadata, which also takes proposals.
     pub metadata: MetadataLog,
+    /// Confirms that this node's metadata is current.
     pub read_index: Arc<ReadIndex>,
     /// The Raft groups of this node, including the metadata group.
     pub groups: Groups,
+    /// Tracks which nodes are alive.
     pub liveness: Liveness,
+    /// The replicas of partitions on this node.
     pub partitions: Partitions,
+    /// The ranges of records that this node has deleted.
     pub deleted_ranges: super::deleted_ranges::DeletedRanges,
+    /// Sends calls to other nodes and to the leaders of partitions.
     pub caller: Caller,
+    /// The notices and records of this node's automatic actions.
     pub automation: Automation,
+    /// Selects the nodes that should vote in the metadata group.
     pub voter_selector: VoterSelector,
     /// Present while this node dates by the lower bound of time.
     pub clocks_behind: parking_lot::Mutex<Option<ClocksBehindReport>>,
@@ -66,8 +75,11 @@ pub struct Context {
     pub initial_voters: Vec<InitialVoter>,
     /// The nodes that have contacted this one without belonging to its cluster.
     pub contacts: Contacts,
+    /// The supervised background tasks of this node.
     pub tasks: Tasks,
+    /// Generates unique ids, such as those of new links.
     pub new_id: NewId,
+    /// The name of the host on which this node runs.
     pub host_name: HostName,
     /// Whether this node has read a fence in the archive that the metadata lacks.
     pub has_unrecorded_fence: AtomicBool,

@@ -26,6 +26,7 @@ const MAX_LISTED: usize = 100;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
 pub struct ServiceError {
+    /// The class of the failure, which decides the HTTP status.
     pub kind: ErrorKind,
     /// A stable code, such as `unknown_topic`.
     pub code: ErrorCode,
@@ -59,6 +60,7 @@ pub enum ErrorKind {
 }
 
 impl ServiceError {
+    /// Creates an error without a title of its own. `remedy` states what the operator can do.
     pub fn new(
         kind: ErrorKind,
         code: ErrorCode,
@@ -68,6 +70,7 @@ impl ServiceError {
         Self { kind, code, title: None, message: message.into(), remedy: remedy.into() }
     }
 
+    /// Sets the title of the problem that the admin API returns.
     #[must_use]
     pub fn with_title(self, title: &'static str) -> Self {
         Self { title: Some(title), ..self }
@@ -202,14 +205,17 @@ fn kafka_error(rejected: &MetadataError) -> ResponseError {
     }
 }
 
+/// Returns the error for a request that the current state of the cluster forbids.
 pub fn conflict(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Conflict, code, message, remedy)
 }
 
+/// Returns the error for a request that is wrong in itself.
 pub fn invalid(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Invalid, code, message, remedy)
 }
 
+/// Returns the error for a request that the cluster cannot serve at present.
 pub fn unavailable(code: ErrorCode, message: impl Into<String>, remedy: impl Into<String>) -> ServiceError {
     ServiceError::new(ErrorKind::Unavailable, code, message, remedy)
 }
@@ -225,6 +231,7 @@ pub fn leaderless(partition: &str) -> ServiceError {
     unavailable(ErrorCode::Leaderless, message, "see chronikctl health, and try again")
 }
 
+/// Returns the error for a missing object. Its remedy suggests the `similar` name and the command `list`.
 pub fn unknown(code: ErrorCode, message: String, similar: Option<&str>, list: &str) -> ServiceError {
     let suggestion = similar.map(|name| format!("did you mean '{name}'? ")).unwrap_or_default();
     ServiceError::new(ErrorKind::NotFound, code, message, format!("{suggestion}see {list}"))
@@ -253,6 +260,7 @@ pub fn topic_replaced(image: &MetadataImage, name: &str) -> ServiceError {
     )
 }
 
+/// Returns the conflict for an undo that would leave `object` unchanged.
 pub fn already_undone(object: &str) -> ServiceError {
     conflict(
         ErrorCode::AlreadyUndone,
@@ -274,6 +282,7 @@ pub fn listed(names: impl IntoIterator<Item = String>) -> Option<String> {
     (!shown.is_empty()).then(|| shown.join(", "))
 }
 
+/// Finds a topic, or returns the error for an unknown one as `caller` may see it.
 pub fn topic_named<'a>(
     image: &'a MetadataImage,
     name: &str,
@@ -282,6 +291,7 @@ pub fn topic_named<'a>(
     image.topic(name).map(AsRef::as_ref).ok_or_else(|| unknown_topic(image, name, caller))
 }
 
+/// Finds a partition. If only the number is wrong, the error states the valid range.
 pub fn partition_named<'a>(
     image: &'a MetadataImage,
     topic: &str,

@@ -22,11 +22,13 @@ const SOURCE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The settings that decide which records have expired.
 #[derive(Debug, Clone, Copy)]
 pub struct ExpiryRule {
+    /// The limits on the age and the size of a partition's records.
     pub retention: Retention,
     segment_ms: u64,
 }
 
 impl ExpiryRule {
+    /// Reads the rule from the topic's settings, and from `defaults` where it has none.
     pub fn of(topic: &Topic, defaults: &TopicDefaults) -> Self {
         let retention =
             Retention { ms: retention_ms(topic, defaults), bytes: retention_bytes(topic, defaults) };

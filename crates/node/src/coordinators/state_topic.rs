@@ -44,6 +44,7 @@ const SUPERSEDED_MAX_AGE: Duration =
     Duration::from_millis(chronik_archive::transactions::MAX_LAG_MS.unsigned_abs());
 
 impl StateTopic {
+    /// Gives a coordinator access to the internal topic `name`, which need not exist yet.
     pub fn new(context: &Context, name: &'static str) -> Self {
         Self {
             name,

@@ -30,11 +30,14 @@ use chronik_raft::GroupId;
 pub struct Writer {
     /// The transactional id.
     pub id: Arc<str>,
+    /// The producer's id and epoch.
     pub producer: ProducerEpoch,
+    /// The version of the transaction protocol that the producer uses.
     pub protocol: Protocol,
 }
 
 impl Writer {
+    /// Identifies the producer of a batch that belongs to `transaction`.
     pub fn new(transaction: &InTransaction, producer: ProducerEpoch) -> Self {
         let protocol = if transaction.is_version_2 { Protocol::Version2 } else { Protocol::Older };
         Self { id: transaction.id.clone(), producer, protocol }
@@ -63,6 +66,7 @@ pub struct Registrar {
 }
 
 impl Registrar {
+    /// Creates a registrar without pending registrations.
     pub fn new(context: Arc<Context>) -> Self {
         Self { context, gathered: Mutex::default(), recovered_producers: RecoveredProducers::default() }
     }

@@ -35,6 +35,7 @@ const TOPIC_DEFAULTS: [(&str, &str); 4] = [
     ("min_insync_replicas", "min.insync.replicas"),
 ];
 
+/// Lists the run-time values for single nodes and for all, and the names of the settings that can change.
 pub fn list(context: &Context) -> LiveSettings {
     let image = context.metadata.image();
     let of_scope = |node_id| {

@@ -43,10 +43,26 @@ pub enum TopicQuery {
 /// The answer to a [`TopicQuery`].
 #[derive(Debug, Serialize, Deserialize)]
 pub enum TopicReply {
+    /// The records that would be deleted in the partitions that the node leads.
     Losses(Vec<Loss>),
+    /// The losses by topic, and the partitions that the response covers.
     LossesIn(Vec<(String, Vec<Loss>)>, Vec<GroupId>),
-    Clients { clients: Vec<TopicClient>, is_incomplete: bool },
-    AllClients { recent: Vec<(Uuid, TopicClient)>, connected: Vec<TopicClient>, is_incomplete: bool },
+    /// The node's clients of one topic.
+    Clients {
+        /// The clients that have used the topic lately.
+        clients: Vec<TopicClient>,
+        /// Whether the list may lack some clients.
+        is_incomplete: bool,
+    },
+    /// The node's clients of all topics.
+    AllClients {
+        /// The clients that have used a topic lately, each with the topic's id.
+        recent: Vec<(Uuid, TopicClient)>,
+        /// The clients that are connected now.
+        connected: Vec<TopicClient>,
+        /// Whether the lists may lack some clients.
+        is_incomplete: bool,
+    },
 }
 
 json_call!(Method::Effect, TopicQuery => TopicReply);

@@ -26,6 +26,7 @@ pub(crate) struct DrainPlan {
 }
 
 impl Placement {
+    /// Marks a node as drained or ends that, and returns the expected moves of leadership.
     pub async fn drain(
         &self,
         node: BrokerId,

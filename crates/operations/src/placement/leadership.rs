@@ -64,6 +64,7 @@ impl TransferTarget<'_> {
 }
 
 impl Placement {
+    /// Moves a partition's leadership to the requested replica, by default to its first.
     pub async fn transfer_leader(
         &self,
         topic: String,

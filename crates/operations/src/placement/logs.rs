@@ -24,6 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// The log of one replica.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Log {
+    /// The Raft group to which the replica belongs.
     pub group: GroupId,
     /// The replica that owns the log.
     pub(crate) replica: Replica,

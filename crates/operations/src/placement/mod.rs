@@ -54,6 +54,7 @@ pub struct Placement {
 }
 
 impl Placement {
+    /// Creates the service, without starting any task.
     pub fn new(context: Arc<Context>, audit: Audit, loads: Loads, archive: Arc<Archive>) -> Self {
         Self { context, audit, loads, archive, progress: Mutex::default(), snapshots: OnceLock::new() }
     }

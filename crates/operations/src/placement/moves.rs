@@ -13,6 +13,7 @@ use chronik_node::base::errors::{ErrorKind, ServiceError, partition_named};
 use chronik_planner::{Move, Plan, Why};
 
 impl Placement {
+    /// Starts an operation that moves one partition, unless its leader epoch differs from `expected_epoch`.
     pub async fn move_replicas(
         &self,
         topic: &str,

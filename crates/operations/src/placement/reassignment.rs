@@ -99,6 +99,7 @@ impl Placement {
         Ok(())
     }
 
+    /// Lists the partitions that are being reassigned, ordered by topic and number.
     pub fn list_reassignments(&self) -> Vec<Reassignment> {
         let image = self.context.metadata.image();
         let moving =

@@ -16,6 +16,7 @@ use chronik_wal::{FileKind, FileSpace};
 const METADATA_TOPIC: &str = "__cluster_metadata";
 
 impl StatusService {
+    /// Reports the size of this node's WAL files, and how much of them is live.
     pub async fn storage(&self) -> Result<StorageReport, ServiceError> {
         let wal = self.context.groups.wal().clone();
         let image = self.context.metadata.image();

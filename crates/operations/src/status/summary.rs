@@ -10,6 +10,7 @@ use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{Broker, MetadataImage, Partition, Topic, brokers_of};
 
 impl StatusService {
+    /// Evaluates the health from this node's own knowledge, without calling another node.
     pub fn health(&self) -> Health {
         let mut reasons = Vec::new();
         let mut reason = |code: &str, message: String| reasons.push(Reason { code: code.into(), message });
@@ -43,6 +44,7 @@ impl StatusService {
         Health { healthy: reasons.is_empty(), node_id: self.context.id(), reasons }
     }
 
+    /// Returns this node's view of the metadata leader, the nodes and every partition.
     pub fn status(&self) -> Status {
         let image = self.context.metadata.image();
         let leader_id = self.context.metadata.leader();
@@ -117,6 +119,7 @@ impl StatusService {
         }
     }
 
+    /// Lists the registered nodes with their addresses and their roles in the metadata group.
     pub fn members(&self) -> Members {
         let image = self.context.metadata.image();
         let leader_id = self.context.metadata.leader();

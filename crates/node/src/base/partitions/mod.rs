@@ -182,6 +182,7 @@ impl Partitions {
         &self.shared.commits
     }
 
+    /// Returns the memory budget for producer state, which all replicas of this node share.
     pub fn producer_memory(&self) -> &chronik_partition::ProducerMemory {
         &self.shared.producer_memory
     }

@@ -52,8 +52,11 @@ pub struct Tasks {
 /// The outcomes of a task's passes.
 #[derive(Debug, Clone, Default)]
 pub struct TaskStatus {
+    /// The name under which the task was spawned.
     pub name: String,
+    /// When a pass last succeeded; `None` before the first success.
     pub last_success: Option<Instant>,
+    /// The message of the latest failure.
     pub last_error: Option<String>,
     /// The failed passes and the panics since the task began.
     pub failures: u64,
@@ -138,6 +141,7 @@ impl From<Duration> for Period {
 
 /// The result of a pass of a periodic task.
 pub trait Outcome {
+    /// Returns the error if the pass has failed.
     fn into_result(self) -> Result<(), impl Display>;
 }
 

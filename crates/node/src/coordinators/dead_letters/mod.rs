@@ -41,6 +41,7 @@ impl DeadLetterErrors {
     }
 }
 
+/// Writes the pending dead letters of each marked partition, and keeps the failures in `errors`.
 pub async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Task) {
     let (marked, permits) = (writer.context.partitions.dead_letters(), Semaphore::new(PARALLEL_PARTITIONS));
     let mut drains = FuturesUnordered::new();

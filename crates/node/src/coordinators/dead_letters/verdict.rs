@@ -29,7 +29,7 @@ pub(crate) enum AtOffset {
 pub struct Plan {
     /// The offsets that are delivered again.
     pub redelivered: Vec<i64>,
-    pub republished: Vec<Republication>,
+    pub(crate) republished: Vec<Republication>,
     /// The outcomes of the other letters.
     pub others: LetterCounts,
 }

@@ -34,9 +34,13 @@ type ShareTopics =
 
 /// The services that dead letters need.
 pub struct Writer {
+    /// The node whose partitions have the discarded records.
     pub context: Arc<Context>,
+    /// Creates missing dead-letter topics.
     pub topics: Arc<Topics>,
+    /// Writes the letters to their topic.
     pub records: Arc<RecordAccess>,
+    /// Returns the topics that a share group reads.
     pub share_topics: ShareTopics,
 }
 

@@ -110,7 +110,9 @@ impl std::ops::Deref for LagReport {
 /// How far a group is behind in a topic.
 #[derive(Debug, Default, PartialEq)]
 pub struct TopicLag {
+    /// The id of the group.
     pub group: String,
+    /// The name of the topic.
     pub topic: String,
     /// The records that the group has not read; `None` if the leader of any partition did not answer.
     records: Option<i64>,
@@ -218,6 +220,7 @@ impl ConsumerGroups {
         }
     }
 
+    /// Returns the result of the last measurement if it is younger than `age`. Queries no node.
     pub fn last_lags(&self, age: Duration) -> Option<TopicLags> {
         let last = self.lags.last.lock();
         last.as_ref().filter(|(at, _)| at.elapsed() < age).map(|(_, known)| known.clone())

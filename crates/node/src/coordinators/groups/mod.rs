@@ -65,17 +65,20 @@ pub struct ConsumerGroups {
     topics: Arc<Topics>,
     records: Arc<Records>,
     traffic: Arc<Traffic>,
+    /// The sessions of the share consumers that fetch from this node.
     pub share_sessions: ShareSessions,
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub coordinator: Coordinator<StateTopic>,
     lags: Lags,
     quiet_times: share_ops::QuietTimes,
+    /// The last failure to write dead letters, by partition and group.
     pub dead_letter_errors: Arc<DeadLetterErrors>,
     /// Held while this node reads and replaces offsets for an operator.
     changing_offsets: tokio::sync::Mutex<()>,
 }
 
 impl ConsumerGroups {
+    /// Creates the service and its coordinator from the node's group settings.
     pub fn new(
         context: Arc<Context>,
         audit: Audit,

@@ -26,6 +26,7 @@ use crate::base::errors::{
 };
 
 impl ConsumerGroups {
+    /// Deletes a group without members, with its committed offsets or its delivery state.
     pub async fn delete_group(
         &self,
         group: String,
@@ -102,6 +103,7 @@ impl ConsumerGroups {
         self.change_group(group, SetStartOffsets(group.to_owned(), offsets.collect()), caller).await
     }
 
+    /// Gives `group` the offsets of the request's source group, and reports the records that it thereby skips.
     pub async fn copy_offsets(
         &self,
         group: String,

@@ -11,6 +11,7 @@ use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, shortened, topic_named};
 
 impl ConsumerGroups {
+    /// Deletes a group's committed offsets in one topic, unless a member is subscribed to it.
     pub async fn delete_topic_offsets(
         &self,
         group: String,

@@ -9,6 +9,7 @@ use chronik_status::consumers::{STUCK_MS, waiting_since_ms};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Bounds {
     pub(crate) log_start: i64,
+    /// The offset after the last committed record.
     pub high_watermark: i64,
 }
 

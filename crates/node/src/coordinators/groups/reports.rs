@@ -101,6 +101,7 @@ impl ConsumerGroups {
         (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 
+    /// Reports a group's members, lag and assessments, without the topics that are hidden from the caller.
     pub async fn describe_group(&self, group: &str, caller: &Caller) -> Result<GroupInfo, ServiceError> {
         let image = self.context.metadata.image();
         let whole = self.whole_group_report(group, caller).await?;

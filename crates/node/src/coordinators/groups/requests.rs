@@ -42,7 +42,7 @@ macro_rules! requests {
         /// A request on the wire.
         #[derive(Debug, Clone, Serialize, Deserialize)]
         pub enum GroupQuery {
-            $($name($name),)+
+            $($(#[$doc])* $name($name),)+
         }
 
         $(
@@ -179,16 +179,27 @@ impl Request for RevertOffsets {
 /// A reply on the wire.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum GroupReply {
+    /// The groups that match a request for one group: none, if it is unknown.
     Groups(Vec<GroupReport>),
+    /// The node's groups, and the partitions of `__consumer_offsets` that the list covers.
     GroupsIn(Vec<GroupReport>, Vec<GroupId>),
+    /// The change is stored.
     Changed,
+    /// Whether the coordinator has accepted a [`SteeringCall`].
     Steered(Result<(), SteeringError>),
+    /// The result of an [`OffsetsCall`].
     Offsets(OffsetsReply),
+    /// The log start offset and the high watermark of each partition that the node leads.
     Bounds(Vec<(GroupId, i64, i64)>),
+    /// The records that remain to be read from each requested offset.
     Unread(Vec<lags::Unread>),
+    /// The selected groups, and the partitions of `__consumer_offsets` that the list covers.
     Readers(Vec<Reader>, Vec<GroupId>),
+    /// The result of each [`ShareTask`], with the task's index.
     Share(Vec<(usize, ShareReply)>),
+    /// The node's connections of consumers, and its time in ms since the epoch.
     Consumers(Vec<ConsumerConnection>, i64),
+    /// The coordinator's assessments of the requested groups.
     Assessments(Vec<Assessment>),
     /// An error code of the Kafka protocol.
     Refused(i16),

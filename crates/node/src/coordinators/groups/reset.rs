@@ -20,6 +20,7 @@ use crate::base::errors::{
 use crate::data::records::Pipeline;
 
 impl ConsumerGroups {
+    /// Moves the offsets of a group without members. Creates a missing group if the request names topics.
     pub async fn reset_offsets(
         &self,
         group: String,

@@ -15,6 +15,7 @@ use super::revisions::Offset;
 use crate::base::errors::ServiceError;
 
 impl ConsumerGroups {
+    /// Whether the group's coordinator reports any member. An unknown group has none.
     pub async fn has_members(&self, group: &str) -> Result<bool, ServiceError> {
         Ok(self.find_group(group, Timeouts::DEFAULT).await?.is_some_and(|it| !it.members.is_empty()))
     }

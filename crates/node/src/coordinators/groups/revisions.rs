@@ -51,6 +51,7 @@ pub enum OffsetsCall {
 /// The response to an [`OffsetsCall`].
 #[derive(Debug, Serialize, Deserialize)]
 pub enum OffsetsReply {
+    /// All committed offsets of the group.
     Fetched(Vec<Offset>),
     /// The offsets that changed; for a dry run, those that would.
     Revised(OffsetsRevision),

@@ -71,11 +71,13 @@ fn pause_of(report: &GroupReport) -> GroupPause {
 }
 
 impl ConsumerGroups {
+    /// Reports which partitions are paused for a group.
     pub async fn paused(&self, group: &str, caller: &Caller) -> Result<GroupPause, ServiceError> {
         let report = self.group_report(group, caller).await?;
         if report.is_share_group { self.share_pause(report).await } else { Ok(pause_of(&report)) }
     }
 
+    /// Pauses the selected partitions for a group, or resumes them if `pauses` is false.
     pub async fn pause(
         &self,
         group: &str,
@@ -119,6 +121,7 @@ impl ConsumerGroups {
         Ok(pause_of(&report))
     }
 
+    /// Like [`Self::reset_offsets`], but also while the group has members.
     pub async fn reset_live_offsets(
         &self,
         group: String,
@@ -147,6 +150,7 @@ impl ConsumerGroups {
         Ok(OffsetsReport { group, changes, creates_group: false, ..OffsetsReport::default() })
     }
 
+    /// Moves a group past records of one partition: by default, of the partition in which it is stuck.
     pub async fn skip(
         &self,
         records: &RecordAccess,

@@ -46,6 +46,7 @@ const BATCH_BYTES: usize = 512 << 10;
 /// Errors are reported once the copy lags by so many milliseconds.
 const ERROR_LAG_MS: i64 = 60_000;
 
+/// The service that copies the state of this node's share partitions to `__share_group_state`.
 pub struct ShareCopy {
     context: Arc<Context>,
     topics: Arc<Topics>,
@@ -66,6 +67,7 @@ struct Update {
 }
 
 impl ShareCopy {
+    /// Creates the service, which copies nothing until [`Self::run`] is spawned.
     pub fn new(
         context: Arc<Context>,
         topics: Arc<Topics>,
@@ -87,6 +89,7 @@ impl ShareCopy {
         Some(format!("the state of share groups cannot be copied to {SHARE_GROUP_STATE}: {error}"))
     }
 
+    /// Copies each changed state, and retries after failures. Never returns.
     pub async fn run(self: Arc<Self>, task: Task) {
         let (mut copies, mut refresh_at) = (BTreeMap::new(), Instant::now() + REFRESH_INTERVAL);
         loop {

@@ -63,6 +63,7 @@ pub(super) enum Operation {
 pub struct ShareOffsets {
     /// The offset of the oldest unfinished record, or -1.
     pub start_offset: i64,
+    /// The epoch of the leader that reports the offsets.
     pub leader_epoch: i32,
     /// The number of unfinished offsets, or -1.
     pub lag: i64,

@@ -34,6 +34,7 @@ type TopicPartition = (Uuid, i32);
 
 /// The progress of a group in a partition of another cluster.
 pub enum Progress<'a> {
+    /// Only the offset of the oldest unfinished record is known.
     StartOffset(i64),
     /// An encoded state, and the offset up to which the records are copied.
     State(&'a [u8], i64),
@@ -46,6 +47,7 @@ pub struct SharePartitions {
 }
 
 impl SharePartitions {
+    /// Creates the service. It has no state of its own: the partitions keep that.
     pub fn new(context: Arc<Context>) -> Self {
         Self { context }
     }

@@ -29,17 +29,24 @@ json_call!(Method::ShareLocks, LocksCall => ());
 /// A member's acknowledgements in one partition.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct ForwardedAcknowledgements {
+    /// The Raft group of the partition.
     pub partition: GroupId,
+    /// The id of the share group.
     pub group: String,
+    /// The id of the member that has acquired the records.
     pub member: String,
+    /// Ranges of offsets, each with its type of acknowledgement.
     pub actions: Vec<(Range<i64>, Action)>,
 }
 
 /// What became of [`ForwardedAcknowledgements`].
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ForwardOutcome {
+    /// The leader has committed the acknowledgements.
     Committed,
+    /// The node that was called does not lead the partition.
     NotLeader,
+    /// The leader has failed to apply them for another reason.
     Rejected,
 }
 
@@ -71,6 +78,7 @@ impl SharePartitions {
         }));
     }
 
+    /// Hands the previous leader's locks to this node's replica. Without a replica, they are dropped.
     pub fn receive_locks(self, LocksCall(locks): LocksCall) -> Ready<Result<(), PeerError>> {
         if let Some(partition) = self.context.partitions.get(locks.partition) {
             partition.receive_locks(locks);
@@ -88,6 +96,7 @@ impl SharePartitions {
             )
     }
 
+    /// Applies acknowledgements that another node has received for a partition that this node leads.
     pub async fn acknowledge_forwarded(
         self,
         ForwardedAcknowledgements { partition, group, member, actions }: ForwardedAcknowledgements,

@@ -31,6 +31,7 @@ impl Transactions {
         TransactionList { transactions, missing_partitions: unfinished.silent, ..TransactionList::default() }
     }
 
+    /// Aborts the open transaction of a transactional id for an operator.
     pub async fn abort_transaction(
         &self,
         request: AbortTransactionRequest,

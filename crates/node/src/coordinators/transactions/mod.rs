@@ -7,7 +7,7 @@
 //! - [`unfinished`]: which transactions the coordinators know; [`abandoned`]: leaders end those that none knows;
 //! - [`recovered`]: leaders end those whose markers a recovery may have lost;
 //! - [`incomplete`]: the metadata leader reports those that a recovery may have split, and holds their ids;
-//! - [`admin`]: the requests of the admin API. Those of Kafka clients are in [`crate::api`].
+//! - [`admin`]: the requests of the admin API. Those of Kafka clients are in the broker's `api/transactions`.
 
 mod abandoned;
 pub mod admin;
@@ -34,15 +34,18 @@ pub use abandoned::start_tasks;
 
 /// The service for transactions.
 pub struct Transactions {
+    /// The node on which the service runs.
     pub context: Arc<Context>,
     /// Coordinates the transactional ids whose partition of `__transaction_state` this node leads.
     pub coordinator: TransactionCoordinator<StateTopic, Markers>,
     markers: Arc<Markers>,
+    /// Registers the partitions that this node leads with the coordinators of transactions.
     pub registrar: Arc<Registrar>,
     seen: abandoned::FirstSeenTimes,
 }
 
 impl Transactions {
+    /// Creates the service, with a coordinator that keeps its state in `__transaction_state`.
     pub fn new(
         context: Arc<Context>,
         topics: Arc<Topics>,

@@ -116,6 +116,7 @@ impl Access {
         settings_of(&self.context.live_config.get().acl)
     }
 
+    /// Returns the authorizer for the current ACLs and settings; `None` while ACLs are disabled.
     pub fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {
         self.acls.authorizer(&self.context.live_config.get().acl, || self.context.metadata.image())
     }

@@ -24,7 +24,9 @@ pub use tokens::Tokens;
 
 /// The service that authenticates and authorizes clients, and stores changes to their access.
 pub struct Access {
+    /// The node whose metadata holds the users, keys and ACLs.
     pub context: Arc<Context>,
+    /// Records the changes of access.
     pub audit: Audit,
     /// Decides what Kafka clients may do.
     acls: Acls,
@@ -37,6 +39,7 @@ pub struct Access {
 }
 
 impl Access {
+    /// Creates the service from the node's settings for ACLs and tokens.
     pub fn new(context: Arc<Context>, audit: Audit) -> Self {
         let acls = Acls::new(&context.live_config.get().acl, &context.metadata.image());
         let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));

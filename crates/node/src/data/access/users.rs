@@ -23,6 +23,7 @@ use chronik_sasl::{
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Access {
+    /// Commits the changes, and waits a limited time for this node's metadata to show them.
     pub async fn change_users(&self, changes: Vec<UserChange>) -> Result<(), ProposalError> {
         let hiding_key = HidingKey::new(rand::random());
         let command = Command::AlterUsers { changes: changes.clone(), hiding_key };

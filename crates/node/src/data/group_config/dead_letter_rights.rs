@@ -100,6 +100,7 @@ pub struct Rules<'a> {
 }
 
 impl<'a> Rules<'a> {
+    /// Creates the rules for this metadata. `config` decides whether dead-letter topics are created automatically.
     pub fn new(config: &NodeConfig, image: &'a MetadataImage, authorizer: Option<&'a Authorizer>) -> Self {
         Self { image, authorizer, creates_topics: config.get(&settings::AUTO_CREATE_DEAD_LETTER_TOPICS) }
     }

@@ -161,6 +161,7 @@ pub fn changed(values: Values<'_>, changes: &BTreeMap<String, Option<String>>) -
     after
 }
 
+/// Returns the names of all group settings, the numeric ones first.
 pub fn names() -> impl Iterator<Item = &'static str> {
     NUMBERS.map(|setting| setting.name).into_iter().chain(TEXTS.map(|setting| setting.name))
 }

@@ -48,6 +48,7 @@ const SETTINGS: [(&str, &str); 3] =
 pub struct History {
     context: Arc<Context>,
     records: Arc<Records>,
+    /// Collects the events of this node's services until they are written.
     pub recorder: Arc<Recorder>,
     /// Events that this node has seen and that may not have been recorded by any node: see [`watching`].
     seen: Mutex<Vec<Event>>,
@@ -58,6 +59,7 @@ pub struct History {
 }
 
 impl History {
+    /// Creates the service that writes the events which `recorder` collects.
     pub fn new(context: Arc<Context>, records: Arc<Records>, recorder: Arc<Recorder>) -> Self {
         Self {
             context,

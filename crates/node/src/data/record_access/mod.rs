@@ -41,11 +41,13 @@ pub struct RecordAccess {
 }
 
 impl RecordAccess {
+    /// Creates the service. Searches may use half of the node's threads, and at least one.
     pub fn new(context: Arc<Context>, records: Arc<Records>, topics: Arc<Topics>, uses: RecentUses) -> Self {
         let searchers = Arc::new(Semaphore::new((context.config.thread_count().get() / 2).max(1)));
         Self { context, records, topics, uses, readers: Arc::new(Semaphore::new(READERS)), searchers }
     }
 
+    /// Whether the name is that of an internal topic, or the metadata marks the topic as internal.
     pub fn is_internal(&self, topic: &str) -> bool {
         is_internal(topic) || self.context.metadata.image().topic(topic).is_some_and(|topic| topic.internal)
     }

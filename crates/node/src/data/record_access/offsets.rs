@@ -40,6 +40,7 @@ json_call!(Method::RecordOffsets, OffsetsCall => Vec<Outcome>);
 impl LeaderCall for OffsetsCall {}
 
 impl RecordAccess {
+    /// Queries the leaders for the offsets of the selected partitions, and lists the unavailable ones separately.
     pub async fn offsets(
         self: Arc<Self>,
         name: &str,

@@ -49,6 +49,7 @@ pub struct ReadCall {
 json_call!(Method::ReadRecords, ReadCall => Bytes, Raw);
 
 impl RecordAccess {
+    /// Reads one page of a topic's records on behalf of `caller`.
     pub async fn read(
         &self,
         topic: &str,

@@ -25,6 +25,7 @@ use chronik_metadata::{MetadataImage, Partition, Topic, incoming, max_message_by
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl RecordAccess {
+    /// Returns a topic's limits for writes and, unless this is a dry run, a new producer id.
     pub async fn new_producer(
         &self,
         name: &str,
@@ -53,6 +54,7 @@ impl RecordAccess {
         Ok(producer)
     }
 
+    /// Appends the request's records to a topic on behalf of `caller`.
     pub async fn write(
         &self,
         name: &str,

@@ -160,6 +160,7 @@ impl Records {
         }
     }
 
+    /// Returns where `epoch` ends in a partition, after confirming that this node leads it.
     pub async fn offset_for_leader_epoch(
         &self,
         topic: &TopicInfo,
@@ -180,6 +181,7 @@ impl Records {
         Ok(EpochEnd { epoch, end_offset })
     }
 
+    /// Finds the offset that one partition of a `ListOffsets` request selects.
     pub async fn list_offset(
         &self,
         conn: &Pipeline,
@@ -309,6 +311,7 @@ impl Records {
         Ok(found.map(|f| (f.timestamp, f.offset, f.leader_epoch)).map_err(|e| e.code()))
     }
 
+    /// Watches these partitions for a waiting fetch. Those without a replica on this node are ignored.
     pub fn watch(&self, points: Vec<WatchPoint>) -> FetchWatch {
         let waiter = Arc::new(Waiter::default());
         let image = self.context.metadata.image();

@@ -29,15 +29,21 @@ pub struct ForwardedBatch {
 /// The result of a batch that was passed on.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum ForwardedOutcome {
+    /// The leader has accepted the batch.
     Appended {
+        /// The offset of the batch's first record.
         base_offset: i64,
+        /// The first offset in the leader's log.
         log_start_offset: i64,
         /// See [`chronik_kafka::backend::Appended`]. Nodes that do not say so have no such topics.
         #[serde(default = "no_time")]
         log_append_time: i64,
     },
+    /// The leader reports an error, which the producer receives.
     Failed {
+        /// An error code of the Kafka protocol.
         code: i16,
+        /// The explanation for the producer, if there is one.
         message: Option<String>,
         /// See [`chronik_kafka::backend::Failure`].
         #[serde(default)]

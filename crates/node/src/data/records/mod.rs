@@ -51,6 +51,7 @@ pub struct Records {
 }
 
 impl Records {
+    /// Creates the service, which prepares batches within the node's limits on threads and waiting batches.
     pub fn new(context: Arc<Context>, registrar: Arc<Registrar>) -> Self {
         let preparing = Arc::new(Preparing::new(
             context.config.thread_count().get(),

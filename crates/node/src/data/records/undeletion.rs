@@ -17,6 +17,7 @@ const TIMEOUTS: Timeouts = Timeouts { response: Duration::from_secs(30), ..Timeo
 /// Asks the leader of a partition to undelete records.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Undeletion {
+    /// The Raft group of the partition.
     pub group: GroupId,
     /// Only report how many there are.
     pub dry_run: bool,

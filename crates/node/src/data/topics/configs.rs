@@ -20,6 +20,7 @@ use chronik_kafka::telemetry::{changed_subscription, describe_subscription};
 use chronik_metadata::{BrokerId, Command, Outcome, THROTTLES, Topic, describe_defaults};
 
 impl Topics {
+    /// Returns a resource's entries for `DescribeConfigs`. Fails for the id of another broker.
     pub fn describe_config(&self, resource: &ConfigResource) -> Result<Vec<ConfigEntry>, Failure> {
         match resource {
             ConfigResource::Topic(name) => Ok(self.topic_configs(&*self.known(name)?)),

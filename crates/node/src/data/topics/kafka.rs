@@ -18,6 +18,7 @@ use chronik_kafka::backend::{
 use chronik_metadata::{Command, MetadataError, Topic};
 
 impl Topics {
+    /// Returns every topic in this node's metadata, including the internal ones.
     pub fn all_topics(&self) -> Vec<Arc<TopicInfo>> {
         self.context.metadata.image().topics().map(|t| self.topic_info(t)).collect()
     }
@@ -26,6 +27,7 @@ impl Topics {
         self.named(topic).map_err(|unknown| failure(unknown.into()))
     }
 
+    /// Creates one topic of a `CreateTopics` request. After a mere validation, its id is nil.
     pub async fn create_for_client(
         &self,
         new: backend::NewTopic,
@@ -44,6 +46,7 @@ impl Topics {
         })
     }
 
+    /// Deletes one topic of a `DeleteTopics` request, by name or by id.
     pub async fn delete_for_client(
         &self,
         topic: TopicRef,
@@ -60,6 +63,7 @@ impl Topics {
         Ok(DeletedTopic { name: found.name.clone(), id: found.id })
     }
 
+    /// Raises a topic's number of partitions to the total that a `CreatePartitions` request gives.
     pub async fn create_partitions(
         &self,
         more: MorePartitions,

@@ -47,11 +47,15 @@ pub(crate) const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 /// A topic that is to be created. Where a value is `None`, the configuration of the brokers decides.
 #[derive(Debug, Clone, Default)]
 pub struct NewTopic {
+    /// The name, which no other topic may have.
     pub name: String,
+    /// The number of partitions.
     pub partitions: Option<i32>,
+    /// The number of replicas of each partition.
     pub replication_factor: Option<i16>,
     /// Partitions with their brokers; empty if the cluster is to place them.
     pub assignments: Vec<(i32, Vec<BrokerId>)>,
+    /// The settings that override the defaults, by name.
     pub config: BTreeMap<String, String>,
 }
 
@@ -94,6 +98,7 @@ pub struct Topics {
 }
 
 impl Topics {
+    /// Creates the service. The topics themselves are in the context's metadata.
     pub fn new(context: Arc<Context>, audit: Audit, access: Arc<Access>) -> Self {
         Self {
             context,

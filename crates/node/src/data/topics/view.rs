@@ -33,6 +33,7 @@ impl Topics {
         ClusterInfo { cluster_id: image.cluster_id().unwrap_or_default().to_owned(), controller, brokers }
     }
 
+    /// Returns the brokers with their addresses for `listener`, whether or not they are alive.
     pub fn registered_brokers(&self, listener: &str) -> Vec<BrokerInfo> {
         self.context
             .metadata

@@ -52,6 +52,7 @@ struct State {
 }
 
 impl Usage {
+    /// Loads the ledger from `data_dir`. Without a directory, the ledger exists only in memory.
     pub fn open(context: Arc<Context>, recent: RecentUses, data_dir: Option<&Path>) -> Self {
         let path = data_dir.map(|dir| dir.join(FILE));
         let mut ledger = load(&context, path.as_deref());
@@ -60,6 +61,7 @@ impl Usage {
         Self { context, recent, path, state, saved_revision: Mutex::new(0), is_current: false.into() }
     }
 
+    /// Spawns the tasks that record uses and copy them from peers, if the ledger has a file.
     pub fn start_tasks(self: &Arc<Self>) {
         if self.path.is_some() {
             self.context.tasks.spawn("usage records", self, Self::record);

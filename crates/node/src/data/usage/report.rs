@@ -34,6 +34,7 @@ pub struct UsageRequest {
 json_call!(Method::Usage, UsageRequest => UsageLedger);
 
 impl Usage {
+    /// Returns this node's updated ledger to a peer, or the excerpt that the request selects.
     pub async fn report_ledger(self: Arc<Self>, request: UsageRequest) -> Result<UsageLedger, PeerError> {
         let copy = move || {
             let ledger = self.updated_ledger(true);

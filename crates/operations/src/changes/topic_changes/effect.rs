@@ -116,6 +116,7 @@ impl TopicChanges {
         Losses { known: known.into_values().collect(), unknown }
     }
 
+    /// Lists a topic's recent clients that the caller may see, and the nodes that did not respond.
     pub async fn topic_clients(&self, topic: String, caller: &Caller) -> Result<TopicClients, ServiceError> {
         let image = self.context.metadata.image();
         let found = topic_named(&image, &topic, caller)?;

@@ -48,6 +48,7 @@ pub struct TopicChanges {
 }
 
 impl TopicChanges {
+    /// Creates the service, which keeps no state of its own.
     pub fn new(
         context: Arc<Context>,
         topics: Arc<Topics>,
@@ -58,6 +59,7 @@ impl TopicChanges {
         Self { context, topics, consumer_groups, records, dependants }
     }
 
+    /// Creates a topic for an operator. The response warns that two replicas survive no failure.
     pub async fn create_topic(
         &self,
         request: CreateTopicRequest,
@@ -155,6 +157,7 @@ impl TopicChanges {
         Ok((TopicAnswer { topic, partitions, message, changes, effect }, lookup.affected()))
     }
 
+    /// Deletes a topic for an operator. A dry run reports the records and the dependants that this affects.
     pub async fn delete_topic(
         &self,
         topic: String,

@@ -54,6 +54,7 @@ impl Before {
 }
 
 impl TopicChanges {
+    /// Deletes the records before an offset or a time, in the selected partitions or in all.
     pub async fn trim_topic(
         &self,
         name: String,

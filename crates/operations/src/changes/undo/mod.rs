@@ -39,6 +39,7 @@ pub struct Undo {
 }
 
 impl Undo {
+    /// Creates the service from the services whose changes it reverses.
     pub fn new(
         context: Arc<Context>,
         topic_changes: Arc<TopicChanges>,

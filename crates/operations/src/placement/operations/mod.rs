@@ -57,6 +57,7 @@ impl Placement {
         Ok((Command::InviteBroker { id: node_id, endpoints }, found))
     }
 
+    /// Invites a node to join the cluster, and reports whether it is already a member.
     pub async fn add_node(&self, request: AddNodeRequest) -> Result<AddNodeAnswer, ServiceError> {
         let node_id = request.node_id;
         let (command, found) = self.invitation(request).await?;
@@ -99,6 +100,7 @@ impl Placement {
         })
     }
 
+    /// Starts the removal of a node. One that has never registered only loses its vote or its invitation.
     pub async fn remove_node(&self, request: RemoveNodeRequest) -> Result<OperationView, ServiceError> {
         let RemoveNodeRequest { node_id: node, force, dry_run, .. } = request;
         let kind = OperationKind::RemoveNode { node, force };
@@ -144,6 +146,7 @@ impl Placement {
         Ok(Self::unregistered_view(subject, kind, dry_run))
     }
 
+    /// Starts an operation that spreads replicas and leaderships, or only the latter, over the nodes.
     pub async fn rebalance(
         &self,
         request: RebalanceRequest,
@@ -200,7 +203,7 @@ impl Placement {
         consequences.add_hazards(reduction.map(|_| Hazard::FewerReplicas));
     }
 
-    pub async fn begin(
+    pub(crate) async fn begin(
         &self,
         image: &MetadataImage,
         simulated: Operation,

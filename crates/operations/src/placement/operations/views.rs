@@ -23,6 +23,7 @@ const MOVES_SHOWN: usize = 1000;
 const BLOCKERS_SHOWN: usize = 50;
 
 impl Placement {
+    /// Lists the operations without their plans: the running one first, then the newest.
     pub async fn operations(&self) -> Operations {
         let image = self.context.metadata.image();
         let reports = match image.running_operation() {
@@ -38,6 +39,7 @@ impl Placement {
         Operations { operations: all.into_iter().map(brief).collect() }
     }
 
+    /// Returns one operation with its plan and its progress.
     pub async fn operation(&self, id: u64) -> Result<OperationView, ServiceError> {
         let image = self.context.metadata.image();
         let operation = image.operation(id).ok_or_else(|| unknown_operation(id))?;
@@ -129,7 +131,7 @@ impl Placement {
         }
     }
 
-    pub fn view(
+    pub(crate) fn view(
         &self,
         image: &MetadataImage,
         operation: &Operation,

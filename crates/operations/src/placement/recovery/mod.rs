@@ -42,6 +42,7 @@ const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(15);
 const AT_ONCE: usize = 500;
 
 impl Placement {
+    /// Recovers the partitions that lost nodes have left without a majority, from surviving logs and the archive.
     pub async fn recover(
         &self,
         request: RecoveryRequest,

@@ -37,6 +37,7 @@ pub struct GroupWatcher {
 }
 
 impl GroupWatcher {
+    /// Spawns the tasks that record the events, incidents, unread deletions and offset jumps of groups.
     pub fn start(groups: &Arc<ConsumerGroups>, clients: Arc<Clients>, recorder: Arc<Recorder>) {
         let (events, noted) = (Mutex::default(), Notify::new());
         let watcher = Arc::new(Self { groups: groups.clone(), clients, recorder, events, noted });

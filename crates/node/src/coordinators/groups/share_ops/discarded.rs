@@ -21,6 +21,7 @@ use crate::coordinators::share_partitions::SharePartitions;
 const PARTITIONS_AT_ONCE: usize = 32;
 
 impl ConsumerGroups {
+    /// Lists the ranges that a share group has discarded, and the partitions whose leader did not respond.
     pub async fn discarded_records(
         &self,
         group: String,
@@ -65,6 +66,7 @@ impl ConsumerGroups {
         Ok(DiscardedRecords { group, ..list })
     }
 
+    /// Makes the discarded records that the filter selects available to the share group again.
     pub async fn redeliver(
         &self,
         group: String,
@@ -98,6 +100,7 @@ impl ConsumerGroups {
         Ok(redelivery)
     }
 
+    /// Makes the records at the given offsets of one partition available to the share group again.
     pub async fn redeliver_offsets(
         &self,
         group: String,

@@ -87,23 +87,38 @@ pub(super) enum Action {
 /// The result of a [`ShareTask`].
 #[derive(Debug, Serialize, Deserialize)]
 pub enum ShareReply {
+    /// The group's progress in the partition.
     Status(Box<ShareStatus>),
+    /// The discarded records that the filter selects.
     Discarded {
+        /// Their ranges of offsets.
         ranges: Vec<Discarded>,
+        /// The log start offset. Earlier records cannot be delivered again.
         log_start: i64,
+        /// The number of discarded records that newer ones have displaced from the list.
         unlisted: u64,
     },
+    /// The result of a redelivery by filter.
     Redelivered {
+        /// The number of records that are available to the group again.
         records: u64,
+        /// The first of their ranges, such as `7, 12-15`.
         offsets: String,
+        /// The number of selected records that are no longer in the log.
         deleted: u64,
+        /// The number of selected records that stay discarded because too many others wait for redelivery.
         deferred: u64,
+        /// The number of records that are displaced from the list, and that the filter may select.
         #[serde(default)]
         unlisted: u64,
     },
+    /// The outcomes of a redelivery by offset.
     OffsetsRedelivered(OffsetOutcomes),
+    /// The first offset that a member could acquire, if any.
     FirstAvailable(Option<i64>),
+    /// The number of records that were skipped; for a dry run, that would be.
     Skipped(u64),
+    /// A pause, a resumption or a reset has taken effect.
     Changed,
 }
 

@@ -36,6 +36,7 @@ const LOOKUP_SPAN: i64 = 1_000;
 const PARTITIONS_AT_ONCE: usize = 8;
 
 impl ConsumerGroups {
+    /// Reads a share group's dead letters, and sends the selected ones back to their partitions.
     pub async fn redeliver_letters(
         &self,
         records: &RecordAccess,

@@ -12,9 +12,11 @@ use chronik_metadata::SHARE_GROUP_STATE;
 use super::leader::{Action, ShareReply};
 use crate::coordinators::groups::ConsumerGroups;
 
+/// How often [`ConsumerGroups::poll_share_partitions`] runs.
 pub const UNATTENDED_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 impl ConsumerGroups {
+    /// Queries the leaders for records that wait for a member, and passes the result to the coordinator.
     pub async fn poll_share_partitions(self: Arc<Self>) {
         let image = self.context.metadata.image();
         if image.topic(SHARE_GROUP_STATE).is_none() {

@@ -14,6 +14,7 @@ use crate::base::errors::{ServiceError, TIMEOUT, conflict};
 use crate::coordinators::transactions::Transactions;
 
 impl Transactions {
+    /// Ends the reports of transactions that a recovery may have split, and releases their held ids.
     pub async fn acknowledge(
         &self,
         AcknowledgeTransactionsRequest { until_ms, dry_run, .. }: AcknowledgeTransactionsRequest,
