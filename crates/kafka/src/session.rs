@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     KeyRights,
     api::FetchSession,
-    backend::{Backend, Client, Identity},
+    backend::{Backend, Identity},
     budget::Account,
     clients::{RecordedTopics, UsageRecorder},
     connection_stats::ConnectionStats,
@@ -182,12 +182,5 @@ impl<B: Backend> Session<B> {
             client_id,
             now: Instant::now(),
         }
-    }
-
-    /// Describes the client that sent this request, for the group coordinator.
-    pub(crate) fn client(&self, request: &Request) -> Client {
-        let id = request.client_id.as_deref().unwrap_or_default().to_owned();
-        let (host, identity) = (format!("/{}", self.peer.ip()), self.identity.clone());
-        Client { id, host, identity, api_version: request.envelope.version }
     }
 }

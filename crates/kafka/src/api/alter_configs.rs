@@ -18,15 +18,12 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{AlterConfig, Backend, ConfigChange, ConfigOp, ConfigResource, Failure},
-        request::Envelope,
         rights::Rights,
-        session::Session,
     },
-    Pending,
+    Call, Pending,
     config_resource::{config_resource, judge},
     each_once, failed, next_result, repeated,
     topic_lookup::check_name,
-    unknown_topics::later_confirmed,
 };
 
 /// A resource, by its type and name on the wire, and the change of its configuration.
@@ -43,69 +40,50 @@ struct ResourceResult {
     result: Result<(), Failure>,
 }
 
-pub(super) fn incremental<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: IncrementalAlterConfigsRequest,
-) -> Pending {
+pub(super) fn incremental<B: Backend>(call: &Call<B>, request: IncrementalAlterConfigsRequest) -> Pending {
     let requested = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: operations(resource.configs),
     });
-    let altered = alter(session, rights, requested.collect(), request.validate_only);
-    later_confirmed(
-        &session.node,
-        envelope,
-        altered.map(|altered| {
-            let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
-                let (code, message) = result.map_or_else(failed, |()| (0, None));
-                incremental_alter_configs_response::AlterConfigsResourceResponse::default()
-                    .with_resource_type(kind)
-                    .with_resource_name(name)
-                    .with_error_code(code)
-                    .with_error_message(message)
-            });
-            IncrementalAlterConfigsResponse::default().with_responses(responses.collect())
-        }),
-    )
+    let altered = alter(call, requested.collect(), request.validate_only);
+    call.respond_confirmed(altered.map(|altered| {
+        let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
+            let (code, message) = result.map_or_else(failed, |()| (0, None));
+            incremental_alter_configs_response::AlterConfigsResourceResponse::default()
+                .with_resource_type(kind)
+                .with_resource_name(name)
+                .with_error_code(code)
+                .with_error_message(message)
+        });
+        IncrementalAlterConfigsResponse::default().with_responses(responses.collect())
+    }))
 }
 
-pub(super) fn replacing<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: AlterConfigsRequest,
-) -> Pending {
+pub(super) fn replacing<B: Backend>(call: &Call<B>, request: AlterConfigsRequest) -> Pending {
     let requested = request.resources.into_iter().map(|resource| ResourceChange {
         kind: resource.resource_type,
         name: resource.resource_name,
         change: entries(resource.configs),
     });
-    let altered = alter(session, rights, requested.collect(), request.validate_only);
-    later_confirmed(
-        &session.node,
-        envelope,
-        altered.map(|altered| {
-            let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
-                let (code, message) = result.map_or_else(failed, |()| (0, None));
-                alter_configs_response::AlterConfigsResourceResponse::default()
-                    .with_resource_type(kind)
-                    .with_resource_name(name)
-                    .with_error_code(code)
-                    .with_error_message(message)
-            });
-            AlterConfigsResponse::default().with_responses(responses.collect())
-        }),
-    )
+    let altered = alter(call, requested.collect(), request.validate_only);
+    call.respond_confirmed(altered.map(|altered| {
+        let responses = altered.into_iter().map(|ResourceResult { kind, name, result }| {
+            let (code, message) = result.map_or_else(failed, |()| (0, None));
+            alter_configs_response::AlterConfigsResourceResponse::default()
+                .with_resource_type(kind)
+                .with_resource_name(name)
+                .with_error_code(code)
+                .with_error_message(message)
+        });
+        AlterConfigsResponse::default().with_responses(responses.collect())
+    }))
 }
 
 /// Passes the valid changes to the node. A resource that is named more than once gets a single response, an
 /// error.
 fn alter<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
+    call: &Call<B>,
     requested: Vec<ResourceChange>,
     validate_only: bool,
 ) -> BoxFuture<'static, Vec<ResourceResult>> {
@@ -118,12 +96,12 @@ fn alter<B: Backend>(
         let change = if twice.contains(&(kind, name.clone())) {
             Err(invalid("each resource must appear at most once"))
         } else {
-            to_make(rights, kind, &name, change)
+            to_make(&call.rights, kind, &name, change)
         };
         let submitted = change.map(|change| change.map(|change| changes.push(change)));
         checked.push((kind, name, submitted));
     }
-    let altered = session.node.alter_configs(session.identity.clone(), changes, validate_only);
+    let altered = call.node().alter_configs(call.identity(), changes, validate_only);
     let respond = move |altered: Vec<Result<(), Failure>>| {
         let mut altered = altered.into_iter();
         let results = checked.into_iter().map(|(kind, name, submitted)| {

@@ -7,27 +7,17 @@ use kafka_protocol::messages::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure, Reassign},
-        request::Envelope,
-        session::Session,
-    },
-    Pending, failed, next_result, unknown_partition,
-    unknown_topics::later_confirmed,
-    write_timeout,
+    super::backend::{Backend, Failure, Reassign},
+    Call, Pending, failed, next_result, unknown_partition, write_timeout,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: AlterPartitionReassignmentsRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: AlterPartitionReassignmentsRequest) -> Pending {
     // Version 0 does not have this field, which is then decoded as `true`.
     let may_change_factor = request.allow_replication_factor_change;
     let mut changes = Vec::new();
     let mut checked = Vec::with_capacity(request.topics.len());
     for topic in request.topics {
-        let found = session.node.topic(&topic.name);
+        let found = call.node().topic(&topic.name);
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for requested in topic.partitions {
             let partition = requested.partition_index;
@@ -41,25 +31,20 @@ pub(super) fn start<B: Backend>(
         checked.push((topic.name, partitions));
     }
     let timeout = write_timeout(request.timeout_ms);
-    let altered =
-        session.node.alter_reassignments(session.identity.clone(), changes, may_change_factor, timeout);
-    later_confirmed(
-        &session.node,
-        envelope,
-        altered.map(move |altered| {
-            let mut altered = altered.into_iter();
-            let responses = checked.into_iter().map(|(name, partitions)| {
-                let partitions = partitions.into_iter().map(|(partition, result)| {
-                    respond(partition, result.and_then(|()| next_result(&mut altered)))
-                });
-                let partitions = partitions.collect();
-                ReassignableTopicResponse::default().with_name(name).with_partitions(partitions)
+    let altered = call.node().alter_reassignments(call.identity(), changes, may_change_factor, timeout);
+    call.respond_confirmed(altered.map(move |altered| {
+        let mut altered = altered.into_iter();
+        let responses = checked.into_iter().map(|(name, partitions)| {
+            let partitions = partitions.into_iter().map(|(partition, result)| {
+                respond(partition, result.and_then(|()| next_result(&mut altered)))
             });
-            AlterPartitionReassignmentsResponse::default()
-                .with_allow_replication_factor_change(may_change_factor)
-                .with_responses(responses.collect())
-        }),
-    )
+            let partitions = partitions.collect();
+            ReassignableTopicResponse::default().with_name(name).with_partitions(partitions)
+        });
+        AlterPartitionReassignmentsResponse::default()
+            .with_allow_replication_factor_change(may_change_factor)
+            .with_responses(responses.collect())
+    }))
 }
 
 fn respond(partition: i32, result: Result<(), Failure>) -> ReassignablePartitionResponse {

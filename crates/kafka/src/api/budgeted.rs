@@ -10,8 +10,8 @@ use futures::FutureExt;
 use kafka_protocol::protocol::Encodable;
 
 use super::{
-    super::{backend::Backend, budget::SMALL, request::Envelope, response::Response, session::Session},
-    Pending,
+    super::{backend::Backend, budget::SMALL, response::Response, session::Session},
+    Call, Pending,
 };
 use crate::vitals::errors::ErrorCodes;
 
@@ -40,10 +40,10 @@ pub(super) fn after_encoding<B: Backend>(session: &Session<B>, response: Pending
 /// For a response that shares its bytes with the node's state until it is encoded, such as the metadata of all
 /// members of a group.
 pub(super) fn before_encoding<B: Backend, R: Encodable + ErrorCodes + Send>(
-    session: &Session<B>,
-    envelope: Envelope,
+    call: &Call<B>,
     response: impl Future<Output = R> + Send + 'static,
 ) -> Pending {
+    let (session, envelope) = (&call.session, call.envelope());
     let ((before, turn), account) = (session.turn(), Arc::clone(&session.account));
     async move {
         let response = response.await;

@@ -14,23 +14,14 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
-        session::Session,
-    },
-    Pending, failed, later, repeated, text,
+    super::backend::{Backend, Failure},
+    Call, Pending, failed, repeated, text,
 };
 
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: DescribeClientQuotasRequest,
-) -> Response {
+pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeClientQuotasRequest) -> Pending {
     let response = match filter(request) {
         Ok(filter) => {
-            let quotas = session.node.quotas();
+            let quotas = call.node().quotas();
             let selected = quotas.iter().filter(|(entity, _)| filter.matches(entity));
             let entries = selected.map(|(entity, limits)| entry(entity, limits)).collect();
             DescribeClientQuotasResponse::default().with_entries(Some(entries))
@@ -43,7 +34,7 @@ pub(super) fn describe<B: Backend>(
                 .with_entries(None)
         }
     };
-    Response::encode(envelope, &response)
+    call.respond(&response)
 }
 
 fn filter(request: DescribeClientQuotasRequest) -> Result<Filter, Failure> {
@@ -78,11 +69,7 @@ fn entry(entity: &Entity, limits: &Limits) -> describe_client_quotas_response::E
 /// The entity as a request names it, so that the client finds it again in the response.
 type RequestedEntity = Vec<alter_client_quotas_request::EntityData>;
 
-pub(super) fn alter<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: AlterClientQuotasRequest,
-) -> Pending {
+pub(super) fn alter<B: Backend>(call: &Call<B>, request: AlterClientQuotasRequest) -> Pending {
     let AlterClientQuotasRequest { entries, validate_only, .. } = request;
     let entities: Vec<_> = entries.iter().map(|entry| entity(&entry.entity)).collect();
     let twice = repeated(entities.iter().flatten());
@@ -106,20 +93,17 @@ pub(super) fn alter<B: Backend>(
     let altered = if changes.is_empty() {
         ready(Ok(())).boxed()
     } else {
-        session.node.alter_quotas(session.identity.clone(), changes, validate_only).boxed()
+        call.node().alter_quotas(call.identity(), changes, validate_only).boxed()
     };
-    later(
-        envelope,
-        altered.map(|altered| {
-            let results = planned.into_iter().map(|(requested, changes)| {
-                let entry = alter_client_quotas_response::EntryData::default().with_entity(echo(requested));
-                let Err(failure) = changes.and_then(|_| altered.clone()) else { return entry };
-                let (code, message) = failed(failure);
-                entry.with_error_code(code).with_error_message(message)
-            });
-            AlterClientQuotasResponse::default().with_entries(results.collect())
-        }),
-    )
+    call.respond_later(altered.map(|altered| {
+        let results = planned.into_iter().map(|(requested, changes)| {
+            let entry = alter_client_quotas_response::EntryData::default().with_entity(echo(requested));
+            let Err(failure) = changes.and_then(|_| altered.clone()) else { return entry };
+            let (code, message) = failed(failure);
+            entry.with_error_code(code).with_error_message(message)
+        });
+        AlterClientQuotasResponse::default().with_entries(results.collect())
+    }))
 }
 
 pub(super) fn echo(requested: RequestedEntity) -> Vec<alter_client_quotas_response::EntityData> {

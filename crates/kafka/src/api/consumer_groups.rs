@@ -12,32 +12,19 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Client},
-        request::Envelope,
-        response::Response,
-        rights::Rights,
-        session::Session,
-        vitals::membership::MemberRequest,
-    },
-    Pending,
+    super::{backend::Backend, rights::Rights, vitals::membership::MemberRequest},
+    Call, Pending,
     budgeted::before_encoding,
-    each_once, later, now,
+    each_once,
     operations::on_group,
     text,
 };
 
-pub(super) fn heartbeat<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    request: ConsumerGroupHeartbeatRequest,
-) -> Pending {
+pub(super) fn heartbeat<B: Backend>(call: &Call<B>, request: ConsumerGroupHeartbeatRequest) -> Pending {
     let mut topics = request.subscribed_topic_names.iter().flatten();
-    let denial = if !rights.may_group(Operation::Read, &request.group_id) {
+    let denial = if !call.rights.may_group(Operation::Read, &request.group_id) {
         ResponseError::GroupAuthorizationFailed
-    } else if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) {
+    } else if topics.any(|topic| !call.rights.may_topic(Operation::Describe, topic)) {
         ResponseError::TopicAuthorizationFailed
     } else {
         let count = MemberRequest::of_epoch(
@@ -45,49 +32,40 @@ pub(super) fn heartbeat<B: Backend>(
             request.instance_id.is_some(),
             request.rebalance_timeout_ms,
         )
-        .counter(&session.stats, &request.group_id);
-        let response = session.node.call_coordinator(client, request);
-        return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
+        .counter(&call.session.stats, &request.group_id);
+        let response = call.forward(request);
+        return before_encoding(call, response.inspect(|it| count(it.error_code)));
     };
-    now(Response::encode(envelope, &ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code())))
+    call.respond(&ConsumerGroupHeartbeatResponse::default().with_error_code(denial.code()))
 }
 
 /// Groups that the client may not see come first in the response, with an error.
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: ConsumerGroupDescribeRequest,
-) -> Pending {
+pub(super) fn describe<B: Backend>(call: &Call<B>, mut request: ConsumerGroupDescribeRequest) -> Pending {
+    let rights = call.rights.clone();
     let wants_operations = request.include_authorized_operations;
     let groups = each_once(request.group_ids, Clone::clone);
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
     request.group_ids = groups;
-    let described = session.node.call_coordinator(client, request);
+    let described = call.forward(request);
     let failed = |group, error: ResponseError| {
         DescribedGroup::default().with_group_id(group).with_error_code(error.code())
     };
-    later(
-        envelope,
-        described.map(move |mut response| {
-            for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
-                if has_hidden_topic(&rights, group) {
-                    *group = failed(group.group_id.clone(), ResponseError::TopicAuthorizationFailed)
-                        .with_error_message(Some(text(
-                            "The group reads topics that the client may not describe.",
-                        )));
-                } else {
-                    group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
-                }
+    call.respond_later(described.map(move |mut response| {
+        for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
+            if has_hidden_topic(&rights, group) {
+                *group = failed(group.group_id.clone(), ResponseError::TopicAuthorizationFailed)
+                    .with_error_message(Some(text(
+                        "The group reads topics that the client may not describe.",
+                    )));
+            } else {
+                group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
             }
-            let denied =
-                rejected.into_iter().map(|group| failed(group, ResponseError::GroupAuthorizationFailed));
-            response.groups.splice(..0, denied);
-            response
-        }),
-    )
+        }
+        let denied = rejected.into_iter().map(|group| failed(group, ResponseError::GroupAuthorizationFailed));
+        response.groups.splice(..0, denied);
+        response
+    }))
 }
 
 fn has_hidden_topic(rights: &Rights, group: &DescribedGroup) -> bool {

@@ -11,33 +11,22 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
-        rights::Rights,
-        session::Session,
-    },
-    Pending, check_count, failed, later, next_result, now,
+    super::backend::{Backend, Failure},
+    Call, Pending, check_count, failed, next_result,
 };
 
 /// The error message while access control lists are not applied.
 pub(super) const NO_AUTHORIZER: &str = "No Authorizer is configured.";
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: CreateAclsRequest,
-) -> Pending {
-    if !rights.are_limited() {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: CreateAclsRequest) -> Pending {
+    if !call.rights.are_limited() {
         let disabled = || respond(Err(Failure::new(ResponseError::SecurityDisabled, NO_AUTHORIZER)));
         let results = request.creations.iter().map(|_| disabled()).collect();
-        return now(Response::encode(envelope, &CreateAclsResponse::default().with_results(results)));
+        return call.respond(&CreateAclsResponse::default().with_results(results));
     }
     if let Err(failure) = check_count(request.creations.len(), "ACLs") {
         let results = vec![respond(Err(failure)); request.creations.len()];
-        return now(Response::encode(envelope, &CreateAclsResponse::default().with_results(results)));
+        return call.respond(&CreateAclsResponse::default().with_results(results));
     }
     let mut sound = Vec::new();
     let checked: Vec<Result<(), Failure>> = request
@@ -45,15 +34,12 @@ pub(super) fn start<B: Backend>(
         .into_iter()
         .map(|creation| binding(creation).map(|binding| sound.push(binding)))
         .collect();
-    let created = session.node.create_acls(session.identity.clone(), sound);
-    later(
-        envelope,
-        created.map(|created| {
-            let mut created = created.into_iter();
-            let results = checked.into_iter().map(|sound| sound.and_then(|()| next_result(&mut created)));
-            CreateAclsResponse::default().with_results(results.map(respond).collect())
-        }),
-    )
+    let created = call.node().create_acls(call.identity(), sound);
+    call.respond_later(created.map(|created| {
+        let mut created = created.into_iter();
+        let results = checked.into_iter().map(|sound| sound.and_then(|()| next_result(&mut created)));
+        CreateAclsResponse::default().with_results(results.map(respond).collect())
+    }))
 }
 
 fn binding(creation: AclCreation) -> Result<Binding, Failure> {

@@ -11,35 +11,23 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure, MorePartitions},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    Pending, each_once, failed,
+    super::backend::{Backend, Failure, MorePartitions},
+    Call, Pending, each_once, failed,
     mutations::Mutations,
-    next_result, repeated,
-    unknown_topics::later_confirmed,
-    write_timeout,
+    next_result, repeated, write_timeout,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    mutations: Mutations,
-    request: CreatePartitionsRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: CreatePartitionsRequest) -> Pending {
+    let mutations = Mutations::of(call, 3);
     let mut allowed = Vec::with_capacity(request.topics.len());
     let mut judged = Vec::with_capacity(request.topics.len());
     let twice = repeated(request.topics.iter().map(|topic| topic.name.clone()));
     for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
-        let more = if request.validate_only { 0 } else { more(&*session.node, &topic) };
+        let more = if request.validate_only { 0 } else { more(call.node(), &topic) };
         let result = if twice.contains(&name) {
             Err(Failure::new(ResponseError::InvalidRequest, "each topic must appear at most once"))
-        } else if rights.may_topic(Operation::Alter, &name) {
+        } else if call.rights.may_topic(Operation::Alter, &name) {
             mutations.take(more).map(|()| {
                 allowed.push(more_partitions(topic));
                 more
@@ -50,28 +38,23 @@ pub(super) fn start<B: Backend>(
         judged.push((name, result));
     }
     let timeout = write_timeout(request.timeout_ms);
-    let created =
-        session.node.create_partitions(session.identity.clone(), allowed, request.validate_only, timeout);
-    later_confirmed(
-        &session.node,
-        envelope,
-        created.map(move |created| {
-            let mut created = created.into_iter();
-            let results = judged.into_iter().map(|(name, judged)| {
-                let result = judged
-                    .and_then(|more| next_result(&mut created).inspect_err(|_| mutations.give_back(more)));
-                let (code, message) = result.map_or_else(failed, |()| (0, None));
-                CreatePartitionsTopicResult::default()
-                    .with_name(name)
-                    .with_error_code(code)
-                    .with_error_message(message)
-            });
-            let results = results.collect();
-            CreatePartitionsResponse::default()
-                .with_throttle_time_ms(mutations.throttle_time_ms())
-                .with_results(results)
-        }),
-    )
+    let created = call.node().create_partitions(call.identity(), allowed, request.validate_only, timeout);
+    call.respond_confirmed(created.map(move |created| {
+        let mut created = created.into_iter();
+        let results = judged.into_iter().map(|(name, judged)| {
+            let result =
+                judged.and_then(|more| next_result(&mut created).inspect_err(|_| mutations.give_back(more)));
+            let (code, message) = result.map_or_else(failed, |()| (0, None));
+            CreatePartitionsTopicResult::default()
+                .with_name(name)
+                .with_error_code(code)
+                .with_error_message(message)
+        });
+        let results = results.collect();
+        CreatePartitionsResponse::default()
+            .with_throttle_time_ms(mutations.throttle_time_ms())
+            .with_results(results)
+    }))
 }
 
 /// Returns how many partitions the request adds to the topic.

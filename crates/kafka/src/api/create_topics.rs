@@ -13,34 +13,24 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, ConfigEntry, CreatedTopic, Failure, NewTopic},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    Pending, check_count, each_once, failed, later,
+    super::backend::{Backend, ConfigEntry, CreatedTopic, Failure, NewTopic},
+    Call, Pending, check_count, each_once, failed,
     mutations::Mutations,
     repeated, text, write_timeout,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    mutations: Mutations,
-    request: CreateTopicsRequest,
-) -> Pending {
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: CreateTopicsRequest) -> Pending {
+    let mutations = Mutations::of(call, 6);
+    let version = call.version();
     let twice = repeated(request.topics.iter().map(|topic| topic.name.clone()));
-    let may_create_all = rights.could_cluster(Operation::Create);
-    let usual = session.node.settings().num_partitions;
+    let may_create_all = call.rights.could_cluster(Operation::Create);
+    let usual = call.node().settings().num_partitions;
     let within_limit = check_count(request.topics.len(), "topics");
     let mut sound = Vec::new();
     let mut checked = Vec::new();
     for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
-        let may_create = may_create_all || rights.may_topic(Operation::Create, &name);
+        let may_create = may_create_all || call.rights.may_topic(Operation::Create, &name);
         let result = check(topic, twice.contains(&name), may_create).and_then(|topic| {
             within_limit.clone()?;
             let partitions = if request.validate_only { 0 } else { partitions(&topic, usual) };
@@ -50,27 +40,24 @@ pub(super) fn start<B: Backend>(
         });
         checked.push((name, result));
     }
-    let rights = rights.clone();
+    let rights = call.rights.clone();
     let timeout = write_timeout(request.timeout_ms);
-    let created = session.node.create_topics(session.identity.clone(), sound, request.validate_only, timeout);
-    later(
-        envelope,
-        created.map(move |created| {
-            let mut created = created.into_iter();
-            let results = checked.into_iter().map(|(name, result)| {
-                let result = result.and_then(|partitions| {
-                    let created = created.next().unwrap_or_else(|| Err(missing_result()));
-                    created.inspect_err(|_| mutations.give_back(partitions))
-                });
-                let may_see_configs = rights.could_topic(Operation::DescribeConfigs, &name);
-                respond(version, name, result, may_see_configs)
+    let created = call.node().create_topics(call.identity(), sound, request.validate_only, timeout);
+    call.respond_later(created.map(move |created| {
+        let mut created = created.into_iter();
+        let results = checked.into_iter().map(|(name, result)| {
+            let result = result.and_then(|partitions| {
+                let created = created.next().unwrap_or_else(|| Err(missing_result()));
+                created.inspect_err(|_| mutations.give_back(partitions))
             });
-            let results = results.collect();
-            CreateTopicsResponse::default()
-                .with_throttle_time_ms(mutations.throttle_time_ms())
-                .with_topics(results)
-        }),
-    )
+            let may_see_configs = rights.could_topic(Operation::DescribeConfigs, &name);
+            respond(version, name, result, may_see_configs)
+        });
+        let results = results.collect();
+        CreateTopicsResponse::default()
+            .with_throttle_time_ms(mutations.throttle_time_ms())
+            .with_topics(results)
+    }))
 }
 
 /// Returns how many partitions the topic will have.

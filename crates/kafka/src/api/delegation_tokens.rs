@@ -12,29 +12,26 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, Identity},
-        request::Request,
-        response::Response,
         schema::Malformed,
-        session::{ANONYMOUS, Session},
+        session::ANONYMOUS,
     },
-    not_served, text,
+    Call, Pending, not_served, text,
 };
 
 /// Kafka's value for a time in a response with an error.
 const NO_TIME: i64 = -1;
 
-pub(super) fn handle<B: Backend>(session: &Session<B>, request: &Request) -> Result<Response, Malformed> {
-    let envelope = request.envelope;
-    let Identity { principal, .. } = &session.identity;
+pub(super) fn handle<B: Backend>(call: &Call<B>) -> Result<Pending, Malformed> {
+    let Identity { principal, .. } = &call.session.identity;
     let (kind, name) = principal.split_once(':').unwrap_or_default();
     let error = if name == ANONYMOUS {
         ResponseError::DelegationTokenRequestNotAllowed
     } else {
         ResponseError::DelegationTokenAuthDisabled
     };
-    Ok(match envelope.api() {
+    Ok(match call.envelope().api() {
         ApiKey::CreateDelegationToken => {
-            let decoded: CreateDelegationTokenRequest = request.decode()?;
+            let decoded: CreateDelegationTokenRequest = call.decode()?;
             let owner = decoded.owner_principal_name.filter(|owner| !owner.is_empty());
             let owner_kind = decoded.owner_principal_type.filter(|_| owner.is_some());
             let mut response = CreateDelegationTokenResponse::default()
@@ -44,24 +41,23 @@ pub(super) fn handle<B: Backend>(session: &Session<B>, request: &Request) -> Res
                 .with_issue_timestamp_ms(NO_TIME)
                 .with_expiry_timestamp_ms(NO_TIME)
                 .with_max_timestamp_ms(NO_TIME);
-            if envelope.version >= 3 {
+            if call.version() >= 3 {
                 response.token_requester_principal_type = text(kind);
                 response.token_requester_principal_name = text(name);
             }
-            Response::encode(envelope, &response)
+            call.respond(&response)
         }
         ApiKey::RenewDelegationToken => {
             let response = RenewDelegationTokenResponse::default().with_error_code(error.code());
-            Response::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+            call.respond(&response.with_expiry_timestamp_ms(NO_TIME))
         }
         ApiKey::ExpireDelegationToken => {
             let response = ExpireDelegationTokenResponse::default().with_error_code(error.code());
-            Response::encode(envelope, &response.with_expiry_timestamp_ms(NO_TIME))
+            call.respond(&response.with_expiry_timestamp_ms(NO_TIME))
         }
-        ApiKey::DescribeDelegationToken => Response::encode(
-            envelope,
-            &DescribeDelegationTokenResponse::default().with_error_code(error.code()),
-        ),
-        _ => return Err(not_served(request)),
+        ApiKey::DescribeDelegationToken => {
+            call.respond(&DescribeDelegationTokenResponse::default().with_error_code(error.code()))
+        }
+        _ => return Err(not_served(&call.request)),
     })
 }

@@ -12,28 +12,17 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
-        rights::Rights,
-        session::Session,
-    },
-    Pending,
+    super::backend::{Backend, Failure},
+    Call, Pending,
     create_acls::NO_AUTHORIZER,
-    failed, later, next_result, now, text,
+    failed, next_result, text,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: DeleteAclsRequest,
-) -> Pending {
-    if !rights.are_limited() {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DeleteAclsRequest) -> Pending {
+    if !call.rights.are_limited() {
         let disabled = || respond(Err(Failure::new(ResponseError::SecurityDisabled, NO_AUTHORIZER)));
         let results = request.filters.iter().map(|_| disabled()).collect();
-        return now(Response::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results)));
+        return call.respond(&DeleteAclsResponse::default().with_filter_results(results));
     }
     let mut sound = Vec::new();
     let checked: Vec<Result<(), Failure>> = request
@@ -42,20 +31,17 @@ pub(super) fn start<B: Backend>(
         .map(|requested| filter(requested).map(|filter| sound.push(filter)))
         .collect();
     let requested = sound.len();
-    let deleted = session.node.delete_acls(session.identity.clone(), sound);
-    later(
-        envelope,
-        deleted.map(move |deleted| {
-            // The filters succeed or fail together.
-            let deleted: Vec<_> = match deleted {
-                Ok(deleted) => deleted.into_iter().map(Ok).collect(),
-                Err(failure) => vec![Err(failure); requested],
-            };
-            let mut deleted = deleted.into_iter();
-            let results = checked.into_iter().map(|sound| sound.and_then(|()| next_result(&mut deleted)));
-            DeleteAclsResponse::default().with_filter_results(results.map(respond).collect())
-        }),
-    )
+    let deleted = call.node().delete_acls(call.identity(), sound);
+    call.respond_later(deleted.map(move |deleted| {
+        // The filters succeed or fail together.
+        let deleted: Vec<_> = match deleted {
+            Ok(deleted) => deleted.into_iter().map(Ok).collect(),
+            Err(failure) => vec![Err(failure); requested],
+        };
+        let mut deleted = deleted.into_iter();
+        let results = checked.into_iter().map(|sound| sound.and_then(|()| next_result(&mut deleted)));
+        DeleteAclsResponse::default().with_filter_results(results.map(respond).collect())
+    }))
 }
 
 fn filter(requested: DeleteAclsFilter) -> Result<Filter, Failure> {

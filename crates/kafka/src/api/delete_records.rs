@@ -20,43 +20,28 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, TopicInfo},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    Pending,
-    unknown_topics::later_confirmed,
-    write_timeout,
+    super::backend::{Backend, TopicInfo},
+    Call, Pending, write_timeout,
 };
 
 /// The offset that stands for the high watermark.
 const HIGH_WATERMARK: i64 = -1;
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: DeleteRecordsRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DeleteRecordsRequest) -> Pending {
     let timeout = write_timeout(request.timeout_ms);
     let (requested, rejected) =
-        rights.divide(Operation::Delete, ResourceType::Topic, request.topics, |topic| &topic.name);
+        call.rights.divide(Operation::Delete, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected: Vec<_> = rejected.into_iter().map(reject).collect();
     let topics: Vec<_> = without_repetitions(requested)
         .into_iter()
         .map(|topic| {
-            let found = session.node.topic(&topic.name);
+            let found = call.node().topic(&topic.name);
             let partitions = topic.partitions.into_iter().map(|requested| {
                 let (index, offset) = (requested.partition_index, requested.offset);
                 let deleted = match check(found.clone(), &requested) {
                     // Boxed, so that only the partitions that exist take the memory of a deletion.
                     Ok(topic) => Either::Left(
-                        session
-                            .node
-                            .delete_records(session.identity.clone(), topic, index, offset, timeout)
-                            .boxed(),
+                        call.node().delete_records(call.identity(), topic, index, offset, timeout).boxed(),
                     ),
                     Err(error) => Either::Right(ready(Err(error))),
                 };
@@ -72,7 +57,7 @@ pub(super) fn start<B: Backend>(
         topics.extend(rejected);
         DeleteRecordsResponse::default().with_topics(topics)
     };
-    later_confirmed(&session.node, envelope, join_all(topics).map(respond))
+    call.respond_confirmed(join_all(topics).map(respond))
 }
 
 /// Of a partition that is named several times, the last offset counts, as in Kafka.

@@ -16,32 +16,23 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, DeletedTopic, Failure, TopicRef},
-        request::Envelope,
         rights::{Rights, rejection},
-        session::Session,
     },
-    Pending, each_once, failed,
+    Call, Pending, each_once, failed,
     mutations::Mutations,
-    next_result, repeated, text,
-    unknown_topics::later_confirmed,
-    write_timeout,
+    next_result, repeated, text, write_timeout,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    mutations: Mutations,
-    request: DeleteTopicsRequest,
-) -> Pending {
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DeleteTopicsRequest) -> Pending {
+    let mutations = Mutations::of(call, 5);
+    let version = call.version();
     let by_name =
         request.topic_names.into_iter().map(|name| DeleteTopicState::default().with_name(Some(name)));
     let requested: Vec<DeleteTopicState> = by_name.chain(request.topics).collect();
     let key = |topic: &DeleteTopicState| (topic.name.clone(), topic.topic_id);
     let twice = repeated(requested.iter().map(key));
     let mut requested = each_once(requested, key);
-    let may_delete_all = rights.could_cluster(Operation::Delete);
+    let may_delete_all = call.rights.could_cluster(Operation::Delete);
     let refs: Vec<Result<(TopicRef, usize), Failure>> = requested
         .iter_mut()
         .map(|requested| {
@@ -53,33 +44,28 @@ pub(super) fn start<B: Backend>(
                 ));
             }
             if !may_delete_all {
-                judge(&*session.node, rights, requested)?;
+                judge(call.node(), &call.rights, requested)?;
             }
-            let partitions = partitions(&*session.node, &topic);
+            let partitions = partitions(call.node(), &topic);
             mutations.take(partitions)?;
             Ok((topic, partitions))
         })
         .collect();
     let sound = refs.iter().flatten().map(|(topic, _)| topic.clone()).collect();
-    let deleted =
-        session.node.delete_topics(session.identity.clone(), sound, write_timeout(request.timeout_ms));
-    later_confirmed(
-        &session.node,
-        envelope,
-        deleted.map(move |deleted| {
-            let mut deleted = deleted.into_iter();
-            let results = requested.into_iter().zip(refs).map(|(requested, topic)| {
-                let result = topic.and_then(|(_, partitions)| {
-                    next_result(&mut deleted).inspect_err(|_| mutations.give_back(partitions))
-                });
-                respond(version, requested, result)
+    let deleted = call.node().delete_topics(call.identity(), sound, write_timeout(request.timeout_ms));
+    call.respond_confirmed(deleted.map(move |deleted| {
+        let mut deleted = deleted.into_iter();
+        let results = requested.into_iter().zip(refs).map(|(requested, topic)| {
+            let result = topic.and_then(|(_, partitions)| {
+                next_result(&mut deleted).inspect_err(|_| mutations.give_back(partitions))
             });
-            let results = results.collect();
-            DeleteTopicsResponse::default()
-                .with_throttle_time_ms(mutations.throttle_time_ms())
-                .with_responses(results)
-        }),
-    )
+            respond(version, requested, result)
+        });
+        let results = results.collect();
+        DeleteTopicsResponse::default()
+            .with_throttle_time_ms(mutations.throttle_time_ms())
+            .with_responses(results)
+    }))
 }
 
 fn partitions<B: Backend>(node: &B, topic: &TopicRef) -> usize {

@@ -11,25 +11,17 @@ use kafka_protocol::{
     },
 };
 
-use super::{
-    super::{backend::Backend, request::Envelope, response::Response, rights::Rights, session::Session},
-    text,
-};
+use super::{super::backend::Backend, Call, Pending, text};
 
-pub(super) fn handle<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: DescribeAclsRequest,
-) -> Response {
-    if !rights.are_limited() {
+pub(super) fn handle<B: Backend>(call: &Call<B>, request: DescribeAclsRequest) -> Pending {
+    if !call.rights.are_limited() {
         let response = DescribeAclsResponse::default()
             .with_error_code(ResponseError::SecurityDisabled.code())
             .with_error_message(Some(text("No Authorizer is configured on the broker")));
-        return Response::encode(envelope, &response);
+        return call.respond(&response);
     }
     // A filter with an unknown code selects nothing, which is not an error.
-    let selected = filter(request).map(|filter| session.node.acls(&filter)).unwrap_or_default();
+    let selected = filter(request).map(|filter| call.node().acls(&filter)).unwrap_or_default();
     let mut resources: BTreeMap<Pattern, Vec<AclDescription>> = BTreeMap::new();
     for Binding { resource, principal, host, operation, permission } in selected {
         let description = AclDescription::default()
@@ -46,7 +38,7 @@ pub(super) fn handle<B: Backend>(
             .with_pattern_type(resource.pattern.code())
             .with_acls(acls)
     });
-    Response::encode(envelope, &DescribeAclsResponse::default().with_resources(resources.collect()))
+    call.respond(&DescribeAclsResponse::default().with_resources(resources.collect()))
 }
 
 fn filter(request: DescribeAclsRequest) -> Option<Filter> {

@@ -9,27 +9,16 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, BrokerInfo},
-        request::Envelope,
-        response::Response,
-        rights::Rights,
-        session::Session,
-    },
-    operations, text,
+    super::backend::{Backend, BrokerInfo},
+    Call, Pending, operations, text,
 };
 
 /// The only kind of endpoint there is: every node is a broker.
 const BROKERS: i8 = 1;
 const CONTROLLERS: i8 = 2;
 
-pub(super) fn handle<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: &DescribeClusterRequest,
-) -> Response {
-    if envelope.version >= 1 && request.endpoint_type != BROKERS {
+pub(super) fn handle<B: Backend>(call: &Call<B>, request: &DescribeClusterRequest) -> Pending {
+    if call.version() >= 1 && request.endpoint_type != BROKERS {
         let error = match request.endpoint_type {
             CONTROLLERS => ResponseError::MismatchedEndpointType,
             _ => ResponseError::UnsupportedEndpointType,
@@ -37,11 +26,11 @@ pub(super) fn handle<B: Backend>(
         let response = DescribeClusterResponse::default()
             .with_error_code(error.code())
             .with_error_message(Some(text("This is a broker listener: use endpoint type 1")));
-        return Response::encode(envelope, &response);
+        return call.respond(&response);
     }
-    let cluster = session.node.cluster(&session.listener);
+    let cluster = call.node().cluster(&call.session.listener);
     let brokers = if request.include_fenced_brokers {
-        session.node.registered_brokers(&session.listener)
+        call.node().registered_brokers(&call.session.listener)
     } else {
         cluster.brokers.clone()
     };
@@ -53,10 +42,10 @@ pub(super) fn handle<B: Backend>(
         .with_controller_id(BrokerId(cluster.controller.unwrap_or(-1)))
         .with_brokers(brokers.iter().map(describe).collect())
         .with_cluster_authorized_operations(operations::on_cluster(
-            rights,
+            &call.rights,
             request.include_cluster_authorized_operations,
         ));
-    Response::encode(envelope, &response)
+    call.respond(&response)
 }
 
 fn respond_broker(broker: &BrokerInfo) -> DescribeClusterBroker {

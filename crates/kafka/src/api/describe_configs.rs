@@ -16,17 +16,11 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, ConfigEntry, ConfigResource, Failure},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    Pending,
+    super::backend::{Backend, ConfigEntry, ConfigResource, Failure},
+    Call, Pending,
     config_resource::{BROKER, config_resource, judge},
     each_once, failed, next_result, text,
     topic_lookup::check_name,
-    unknown_topics::later_confirmed,
 };
 
 /// The parts of each entry that the client requests.
@@ -38,16 +32,11 @@ struct Detail {
     types: bool,
 }
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: DescribeConfigsRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DescribeConfigsRequest) -> Pending {
     let detail = Detail {
         synonyms: request.include_synonyms,
         documentation: request.include_documentation,
-        types: envelope.version >= 3,
+        types: call.version() >= 3,
     };
     // `1`, `01` and `+1` are the same broker.
     let name = |requested: &DescribeConfigsResource| {
@@ -60,7 +49,7 @@ pub(super) fn start<B: Backend>(
         .iter()
         .map(|requested| {
             let resource = config_resource(requested.resource_type, &requested.resource_name)?;
-            judge(rights, Operation::DescribeConfigs, &resource)?;
+            judge(&call.rights, Operation::DescribeConfigs, &resource)?;
             if let ConfigResource::Topic(name) = &resource {
                 check_name(name)?;
             }
@@ -68,19 +57,15 @@ pub(super) fn start<B: Backend>(
         })
         .collect();
     let sound = known.iter().filter_map(|resource| resource.as_ref().ok().cloned()).collect();
-    let described = session.node.describe_configs(sound);
-    later_confirmed(
-        &session.node,
-        envelope,
-        described.map(move |described| {
-            let mut described = described.into_iter();
-            let results = requested.into_iter().zip(known).map(|(requested, known)| {
-                let entries = known.and_then(|_| next_result(&mut described));
-                respond(detail, requested, entries)
-            });
-            DescribeConfigsResponse::default().with_results(results.collect())
-        }),
-    )
+    let described = call.node().describe_configs(sound);
+    call.respond_confirmed(described.map(move |described| {
+        let mut described = described.into_iter();
+        let results = requested.into_iter().zip(known).map(|(requested, known)| {
+            let entries = known.and_then(|_| next_result(&mut described));
+            respond(detail, requested, entries)
+        });
+        DescribeConfigsResponse::default().with_results(results.collect())
+    }))
 }
 
 fn respond(

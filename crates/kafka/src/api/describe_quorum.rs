@@ -10,35 +10,26 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Quorum, QuorumMember},
-        request::Envelope,
-        response::Response,
-        session::Session,
-    },
-    Pending, later, now, text,
+    super::backend::{Backend, Quorum, QuorumMember},
+    Call, Pending, text,
 };
 
 const METADATA_TOPIC: &str = "__cluster_metadata";
 /// Responses have directory ids, error messages and the voters' addresses from this version on (KIP-853).
 const ENDPOINTS: i16 = 2;
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: DescribeQuorumRequest,
-) -> Pending {
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DescribeQuorumRequest) -> Pending {
+    let version = call.version();
     let is_metadata = matches!(&*request.topics, [topic] if &**topic.topic_name == METADATA_TOPIC
         && matches!(&*topic.partitions, [partition] if partition.partition_index == 0));
     if !is_metadata {
-        return now(Response::encode(envelope, &failed(request, ResponseError::UnknownTopicOrPartition)));
+        return call.respond(&failed(request, ResponseError::UnknownTopicOrPartition));
     }
     let respond = move |quorum| match quorum {
         Some(quorum) => respond(version, &quorum),
         None => failed(request, ResponseError::NotLeaderOrFollower),
     };
-    later(envelope, session.node.describe_quorum().map(respond))
+    call.respond_later(call.node().describe_quorum().map(respond))
 }
 
 fn failed(request: DescribeQuorumRequest, error: ResponseError) -> DescribeQuorumResponse {

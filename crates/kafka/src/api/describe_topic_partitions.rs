@@ -19,11 +19,9 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, ClusterInfo, PartitionInfo, TopicInfo},
-        request::Envelope,
         rights::Rights,
-        session::Session,
     },
-    Pending, code, later,
+    Call, Pending, code,
     metadata::brokers,
     operations::on_topic,
     text,
@@ -33,14 +31,10 @@ use super::{
 /// Kafka's `max.request.partition.size.limit`.
 const PAGE: usize = 2000;
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: DescribeTopicPartitionsRequest,
-) -> Pending {
-    let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
-    later(envelope, async move {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: DescribeTopicPartitionsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let (node, listener) = (Arc::clone(&call.session.node), Arc::clone(&call.session.listener));
+    call.respond_later(async move {
         // The time of the response must not show whether a hidden topic exists.
         let is_missing =
             |name: &str| node.topic(name).is_none() && rights.could_topic(Operation::Describe, name);

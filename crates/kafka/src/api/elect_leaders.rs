@@ -8,10 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use futures::{
-    FutureExt,
-    future::{join, ready},
-};
+use futures::{FutureExt, future::join};
 use kafka_protocol::{
     error::ResponseError,
     messages::{
@@ -24,11 +21,9 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, Failure, PartitionInfo, TopicInfo},
-        request::Envelope,
         session::Session,
     },
-    Pending, failed, millis, next_result, text, unknown_partition,
-    unknown_topics::later_confirmed,
+    Call, Pending, failed, millis, next_result, text, unknown_partition,
 };
 
 /// `ElectionType` of Kafka.
@@ -45,28 +40,20 @@ struct RequestedTopic {
     partitions: Vec<i32>,
 }
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: ElectLeadersRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: ElectLeadersRequest) -> Pending {
     // Version 0 does not have this field, which is then decoded as 0: it has only preferred elections.
     let election = match request.election_type {
         0 => Election::Preferred,
         1 => Election::Unclean,
         _ => {
             let code = ResponseError::InvalidRequest.code();
-            return later_confirmed(
-                &session.node,
-                envelope,
-                ready(ElectLeadersResponse::default().with_error_code(code)),
-            );
+            return call.respond(&ElectLeadersResponse::default().with_error_code(code));
         }
     };
     let all = request.topic_partitions.is_none();
     let requested = match request.topic_partitions {
-        Some(topics) => named(session, topics),
-        None => every_partition(session),
+        Some(topics) => named(&call.session, topics),
+        None => every_partition(&call.session),
     };
     let (mut possible, mut leaders) = (Vec::new(), BTreeSet::new());
     let mut checked = Vec::with_capacity(requested.len());
@@ -85,27 +72,24 @@ pub(super) fn start<B: Backend>(
         });
         checked.push((name, results.collect::<Vec<_>>()));
     }
-    let elected = session.node.elect_leaders(session.identity.clone(), possible, millis(request.timeout_ms));
-    later_confirmed(
-        &session.node,
-        envelope,
-        join(elected, session.node.unresponsive_brokers(leaders)).map(move |(elected, unresponsive)| {
-            let mut elected = elected.into_iter();
-            let topics = checked.into_iter().map(|(name, results)| {
-                let results = results.into_iter().map(|(partition, result, leader)| {
-                    if leader.is_some_and(|leader| unresponsive.contains(&leader)) {
-                        return (partition, Err(preferred_leader_unavailable()));
-                    }
-                    (partition, result.and_then(|()| next_result(&mut elected)))
-                });
-                // If the request is for all partitions, the response leaves out those that needed no election.
-                let reported = results.filter(|(_, result)| !(all && is_not_needed(result))).map(respond);
-                ReplicaElectionResult::default().with_topic(name).with_partition_result(reported.collect())
+    let elected = call.node().elect_leaders(call.identity(), possible, millis(request.timeout_ms));
+    let results = join(elected, call.node().unresponsive_brokers(leaders));
+    call.respond_confirmed(results.map(move |(elected, unresponsive)| {
+        let mut elected = elected.into_iter();
+        let topics = checked.into_iter().map(|(name, results)| {
+            let results = results.into_iter().map(|(partition, result, leader)| {
+                if leader.is_some_and(|leader| unresponsive.contains(&leader)) {
+                    return (partition, Err(preferred_leader_unavailable()));
+                }
+                (partition, result.and_then(|()| next_result(&mut elected)))
             });
-            let topics = topics.filter(|topic| !topic.partition_result.is_empty());
-            ElectLeadersResponse::default().with_replica_election_results(topics.collect())
-        }),
-    )
+            // If the request is for all partitions, the response leaves out those that needed no election.
+            let reported = results.filter(|(_, result)| !(all && is_not_needed(result))).map(respond);
+            ReplicaElectionResult::default().with_topic(name).with_partition_result(reported.collect())
+        });
+        let topics = topics.filter(|topic| !topic.partition_result.is_empty());
+        ElectLeadersResponse::default().with_replica_election_results(topics.collect())
+    }))
 }
 
 /// Returns the partitions that the request names, each once.

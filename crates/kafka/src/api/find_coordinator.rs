@@ -16,12 +16,9 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, BrokerInfo, Coordinated, Failure},
-        request::Envelope,
-        response::Response,
         rights::{Rights, rejection},
-        session::Session,
     },
-    Pending, failed, later, next_result, now, text,
+    Call, Pending, failed, next_result, text,
 };
 
 /// A request has many keys from this version on (KIP-699).
@@ -31,37 +28,29 @@ const GROUP: i8 = 0;
 const TRANSACTION: i8 = 1;
 const SHARE: i8 = 2;
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: FindCoordinatorRequest,
-) -> Pending {
-    session.stats.activity().counters.group_lookups += u64::from(request.key_type == GROUP);
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: FindCoordinatorRequest) -> Pending {
+    call.session.stats.activity().counters.group_lookups += u64::from(request.key_type == GROUP);
+    let version = call.version();
     let keys = if version < BATCHED { vec![request.key] } else { request.coordinator_keys };
     let judged: Vec<Result<(), Failure>> =
-        keys.iter().map(|key| judge(rights, version, request.key_type, key)).collect();
+        keys.iter().map(|key| judge(&call.rights, version, request.key_type, key)).collect();
     if !matches!(request.key_type, GROUP | TRANSACTION) || judged.iter().all(Result::is_err) {
         let reject = |judged: Result<(), Failure>| judged.and_then(|()| Err(reject(request.key_type)));
         let found = keys.into_iter().zip(judged).map(|(key, judged)| respond(key, reject(judged)));
-        return now(Response::encode(envelope, &respond_all(version, found.collect())));
+        return call.respond(&respond_all(version, found.collect()));
     }
     let allowed = keys.iter().zip(&judged).filter(|(_, judged)| judged.is_ok());
     let kind = if request.key_type == GROUP { Coordinated::Group } else { Coordinated::Transaction };
     let allowed = allowed.map(|(key, _)| key.to_string()).collect();
-    let found = session.node.find_coordinators(Arc::clone(&session.listener), kind, allowed);
-    later(
-        envelope,
-        found.map(move |found| {
-            let mut found = found.into_iter();
-            let coordinators = keys
-                .into_iter()
-                .zip(judged)
-                .map(|(key, judged)| respond(key, judged.and_then(|()| next_result(&mut found))));
-            respond_all(version, coordinators.collect())
-        }),
-    )
+    let found = call.node().find_coordinators(Arc::clone(&call.session.listener), kind, allowed);
+    call.respond_later(found.map(move |found| {
+        let mut found = found.into_iter();
+        let coordinators = keys
+            .into_iter()
+            .zip(judged)
+            .map(|(key, judged)| respond(key, judged.and_then(|()| next_result(&mut found))));
+        respond_all(version, coordinators.collect())
+    }))
 }
 
 /// Checks that the client may look for the coordinator.

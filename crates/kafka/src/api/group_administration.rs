@@ -11,87 +11,53 @@ use kafka_protocol::{
     },
 };
 
-use super::{
-    super::{
-        backend::{Backend, Client},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    Pending, each_once, later,
-    operations::on_group,
-};
+use super::{super::backend::Backend, Call, Pending, each_once, operations::on_group};
 
 const DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
 
 /// Groups that the client may not see come first in the response, with an error.
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: DescribeGroupsRequest,
-) -> Pending {
+pub(super) fn describe<B: Backend>(call: &Call<B>, mut request: DescribeGroupsRequest) -> Pending {
+    let rights = call.rights.clone();
     let wants_operations = request.include_authorized_operations;
     let groups = each_once(request.groups, Clone::clone);
     let (groups, rejected) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
     request.groups = groups;
-    let described = session.node.call_coordinator(client, request);
-    later(
-        envelope,
-        described.map(move |mut response| {
-            for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
-                group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
-            }
-            let reject = |group| DescribedGroup::default().with_group_id(group).with_error_code(DENIED);
-            response.groups.splice(..0, rejected.into_iter().map(reject));
-            response
-        }),
-    )
+    let described = call.forward(request);
+    call.respond_later(described.map(move |mut response| {
+        for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
+            group.authorized_operations = on_group(&rights, wants_operations, &group.group_id);
+        }
+        let reject = |group| DescribedGroup::default().with_group_id(group).with_error_code(DENIED);
+        response.groups.splice(..0, rejected.into_iter().map(reject));
+        response
+    }))
 }
 
 /// Groups that the client may not see are left out of the response.
-pub(super) fn list<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    request: ListGroupsRequest,
-) -> Pending {
-    let listed = session.node.call_coordinator(client, request);
-    later(
-        envelope,
-        listed.map(move |mut response| {
-            if !rights.could_cluster(Operation::Describe) {
-                response
-                    .groups
-                    .retain(|group| rights.could(Operation::Describe, ResourceType::Group, &group.group_id));
-            }
+pub(super) fn list<B: Backend>(call: &Call<B>, request: ListGroupsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let listed = call.forward(request);
+    call.respond_later(listed.map(move |mut response| {
+        if !rights.could_cluster(Operation::Describe) {
             response
-        }),
-    )
+                .groups
+                .retain(|group| rights.could(Operation::Describe, ResourceType::Group, &group.group_id));
+        }
+        response
+    }))
 }
 
 /// Groups that the client may not delete come last in the response, with an error.
-pub(super) fn delete<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: DeleteGroupsRequest,
-) -> Pending {
+pub(super) fn delete<B: Backend>(call: &Call<B>, mut request: DeleteGroupsRequest) -> Pending {
     let groups = each_once(request.groups_names, Clone::clone);
     let (groups, rejected) =
-        rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
+        call.rights.divide(Operation::Delete, ResourceType::Group, groups, |group| group.as_str());
     request.groups_names = groups;
-    let deleted = session.node.call_coordinator(client, request);
+    let deleted = call.forward(request);
     let reject = |group| DeletableGroupResult::default().with_group_id(group).with_error_code(DENIED);
-    later(
-        envelope,
-        deleted.map(move |mut response: DeleteGroupsResponse| {
-            response.results.extend(rejected.into_iter().map(reject));
-            response
-        }),
-    )
+    call.respond_later(deleted.map(move |mut response: DeleteGroupsResponse| {
+        response.results.extend(rejected.into_iter().map(reject));
+        response
+    }))
 }

@@ -23,17 +23,9 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Client},
-        request::Envelope,
-        response::Response,
-        rights::Rights,
-        schema::topic_id,
-        session::Session,
-    },
-    Pending, each_once, later, now,
+    super::{backend::Backend, rights::Rights, schema::topic_id},
+    Call, Pending, each_once,
     topic_ids::TopicIds,
-    unknown_topics::later_confirmed,
 };
 
 const GROUP_DENIED: i16 = ResponseError::GroupAuthorizationFailed.code();
@@ -47,45 +39,35 @@ const GROUPS: i16 = 8;
 /// `OffsetFetch` has an error for the group itself from this version on.
 const GROUP_ERRORS: i16 = 2;
 
-pub(super) fn commit<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: OffsetCommitRequest,
-) -> Pending {
-    if !rights.may_group(Operation::Read, &request.group_id) {
+pub(super) fn commit<B: Backend>(call: &Call<B>, mut request: OffsetCommitRequest) -> Pending {
+    if !call.rights.may_group(Operation::Read, &request.group_id) {
         let topics = request.topics.into_iter().map(|topic| not_committed(topic, GROUP_DENIED)).collect();
-        return now(Response::encode(envelope, &OffsetCommitResponse::default().with_topics(topics)));
+        return call.respond(&OffsetCommitResponse::default().with_topics(topics));
     }
-    session.stats.activity().count_commit(&request.group_id);
-    let (node, mut ids) = (Arc::clone(&session.node), TopicIds::new(envelope.version >= TOPIC_IDS));
+    call.session.stats.activity().count_commit(&request.group_id);
+    let (node, mut ids) = (Arc::clone(&call.session.node), TopicIds::new(call.version() >= TOPIC_IDS));
     let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*node, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, UNKNOWN_ID)).collect();
     for topic in &mut request.topics {
         topic.topic_id = ids.get(&topic.name).unwrap_or_default();
     }
     let (topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
+        call.rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
     request.topics = topics;
     let rejected: Vec<_> = rejected.into_iter().map(|topic| not_committed(topic, TOPIC_DENIED)).collect();
-    let committed = session.node.call_coordinator(client, request);
-    later_confirmed(
-        &session.node,
-        envelope,
-        committed.map(move |mut response| {
-            response.topics.extend(rejected);
-            for topic in &mut response.topics {
-                if !ids.restore(&*node, &mut topic.name) {
-                    for partition in &mut topic.partitions {
-                        partition.error_code = UNKNOWN_ID;
-                    }
+    let committed = call.forward(request);
+    call.respond_confirmed(committed.map(move |mut response| {
+        response.topics.extend(rejected);
+        for topic in &mut response.topics {
+            if !ids.restore(&*node, &mut topic.name) {
+                for partition in &mut topic.partitions {
+                    partition.error_code = UNKNOWN_ID;
                 }
             }
-            response.topics.extend(unknown);
-            response
-        }),
-    )
+        }
+        response.topics.extend(unknown);
+        response
+    }))
 }
 
 fn not_committed(topic: OffsetCommitRequestTopic, code: i16) -> OffsetCommitResponseTopic {
@@ -95,35 +77,25 @@ fn not_committed(topic: OffsetCommitRequestTopic, code: i16) -> OffsetCommitResp
     OffsetCommitResponseTopic::default().with_name(topic.name).with_partitions(partitions)
 }
 
-pub(super) fn delete<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: OffsetDeleteRequest,
-) -> Pending {
-    if !rights.may_group(Operation::Delete, &request.group_id) {
+pub(super) fn delete<B: Backend>(call: &Call<B>, mut request: OffsetDeleteRequest) -> Pending {
+    if !call.rights.may_group(Operation::Delete, &request.group_id) {
         let response = OffsetDeleteResponse::default().with_error_code(GROUP_DENIED);
-        return now(Response::encode(envelope, &response));
+        return call.respond(&response);
     }
     let (topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
-    let (topics, unknown) = known(&*session.node, topics);
+        call.rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
+    let (topics, unknown) = known(call.node(), topics);
     request.topics = topics;
     let others = rejected.into_iter().map(|topic| not_deleted(topic, TOPIC_DENIED));
     let others: Vec<_> = others.chain(unknown.into_iter().map(|topic| not_deleted(topic, UNKNOWN))).collect();
-    let deleted = session.node.call_coordinator(client, request);
-    later_confirmed(
-        &session.node,
-        envelope,
-        deleted.map(move |mut response| {
-            // If the group itself has an error, the response has no topics.
-            if response.error_code == 0 {
-                response.topics.extend(others);
-            }
-            response
-        }),
-    )
+    let deleted = call.forward(request);
+    call.respond_confirmed(deleted.map(move |mut response| {
+        // If the group itself has an error, the response has no topics.
+        if response.error_code == 0 {
+            response.topics.extend(others);
+        }
+        response
+    }))
 }
 
 /// Splits the topics into partitions that exist and partitions that do not.
@@ -157,36 +129,21 @@ fn not_deleted(topic: OffsetDeleteRequestTopic, code: i16) -> OffsetDeleteRespon
     OffsetDeleteResponseTopic::default().with_name(topic.name).with_partitions(partitions)
 }
 
-pub(super) fn fetch<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    request: OffsetFetchRequest,
-) -> Pending {
-    if envelope.version >= GROUPS {
-        fetch_groups(session, rights, client, envelope, request)
-    } else {
-        fetch_group(session, rights, client, envelope, request)
-    }
+pub(super) fn fetch<B: Backend>(call: &Call<B>, request: OffsetFetchRequest) -> Pending {
+    if call.version() >= GROUPS { fetch_groups(call, request) } else { fetch_group(call, request) }
 }
 
-fn fetch_group<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: OffsetFetchRequest,
-) -> Pending {
+fn fetch_group<B: Backend>(call: &Call<B>, mut request: OffsetFetchRequest) -> Pending {
+    let rights = call.rights.clone();
     if !rights.may_group(Operation::Describe, &request.group_id) {
         let response = OffsetFetchResponse::default();
-        let response = if envelope.version >= GROUP_ERRORS {
+        let response = if call.version() >= GROUP_ERRORS {
             response.with_error_code(GROUP_DENIED)
         } else {
             let topics = request.topics.unwrap_or_default().into_iter();
             response.with_topics(topics.map(|topic| not_fetched(topic, GROUP_DENIED)).collect())
         };
-        return now(Response::encode(envelope, &response));
+        return call.respond(&response);
     }
     let mut rejected = Vec::new();
     request.topics = request.topics.map(|topics| {
@@ -196,25 +153,22 @@ fn fetch_group<B: Backend>(
         topics
     });
     for topic in request.topics.iter().flatten() {
-        session.stats.consumption().note_offset_fetch(
+        call.session.stats.consumption().note_offset_fetch(
             &request.group_id,
             &topic.name,
             &topic.partition_indexes,
         );
     }
-    let fetched = session.node.call_coordinator(client, request);
-    later(
-        envelope,
-        fetched.map(move |mut response| {
-            // A client that requests all topics gets only those that it may see. Topics that it named have
-            // been checked before.
-            response.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
-            if response.error_code == 0 {
-                response.topics.extend(rejected);
-            }
-            response
-        }),
-    )
+    let fetched = call.forward(request);
+    call.respond_later(fetched.map(move |mut response| {
+        // A client that requests all topics gets only those that it may see. Topics that it named have
+        // been checked before.
+        response.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
+        if response.error_code == 0 {
+            response.topics.extend(rejected);
+        }
+        response
+    }))
 }
 
 fn not_fetched(topic: OffsetFetchRequestTopic, code: i16) -> OffsetFetchResponseTopic {
@@ -235,13 +189,8 @@ enum GroupOutcome {
     Rejected(OffsetFetchResponseGroup),
 }
 
-fn fetch_groups<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: OffsetFetchRequest,
-) -> Pending {
+fn fetch_groups<B: Backend>(call: &Call<B>, mut request: OffsetFetchRequest) -> Pending {
+    let rights = call.rights.clone();
     let mut allowed = Vec::new();
     let mut outcomes = Vec::with_capacity(request.groups.len());
     for mut group in each_once(request.groups, |group| group.group_id.clone()) {
@@ -250,9 +199,9 @@ fn fetch_groups<B: Backend>(
             outcomes.push(GroupOutcome::Rejected(rejection.with_error_code(GROUP_DENIED)));
             continue;
         }
-        let withheld = Withheld::take(&*session.node, &rights, envelope.version, &mut group);
+        let withheld = Withheld::take(call.node(), &rights, call.version(), &mut group);
         for topic in group.topics.iter().flatten() {
-            session.stats.consumption().note_offset_fetch(
+            call.session.stats.consumption().note_offset_fetch(
                 &group.group_id,
                 &topic.name,
                 &topic.partition_indexes,
@@ -262,22 +211,17 @@ fn fetch_groups<B: Backend>(
         allowed.push(group);
     }
     request.groups = allowed;
-    let node = Arc::clone(&session.node);
-    let fetched = session.node.call_coordinator(client, request);
-    later(
-        envelope,
-        fetched.map(move |response| {
-            let mut fetched = response.groups.into_iter();
-            let groups = outcomes.into_iter().filter_map(|outcome| match outcome {
-                GroupOutcome::Rejected(rejection) => Some(rejection),
-                GroupOutcome::Forwarded(withheld) => {
-                    Some(withheld.complete(&*node, &rights, fetched.next()?))
-                }
-            });
-            let groups = groups.collect();
-            OffsetFetchResponse::default().with_groups(groups)
-        }),
-    )
+    let node = Arc::clone(&call.session.node);
+    let fetched = call.forward(request);
+    call.respond_later(fetched.map(move |response| {
+        let mut fetched = response.groups.into_iter();
+        let groups = outcomes.into_iter().filter_map(|outcome| match outcome {
+            GroupOutcome::Rejected(rejection) => Some(rejection),
+            GroupOutcome::Forwarded(withheld) => Some(withheld.complete(&*node, &rights, fetched.next()?)),
+        });
+        let groups = groups.collect();
+        OffsetFetchResponse::default().with_groups(groups)
+    }))
 }
 
 /// What the coordinator does not get of one group in an `OffsetFetch`.

@@ -10,33 +10,26 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, ProducerIdentity},
-        request::Envelope,
-        response::Response,
         rights::Rights,
-        session::Session,
     },
-    Pending, later, now,
+    Call, Pending,
     transactions::{may_write, understood},
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: &InitProducerIdRequest,
-) -> Pending {
-    session.stats.activity().counters.producer_starts += 1;
-    if let Err(error) = check(rights, request) {
-        return now(Response::encode(envelope, &respond(Err(error))));
+pub(super) fn start<B: Backend>(call: &Call<B>, request: &InitProducerIdRequest) -> Pending {
+    call.session.stats.activity().counters.producer_starts += 1;
+    if let Err(error) = check(&call.rights, request) {
+        return call.respond(&respond(Err(error)));
     }
     if let Some(id) = &request.transactional_id {
         let known = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
         let known = Some(known).filter(|known| known.id >= 0);
-        let producer = session.node.init_transactions(id.to_string(), known, request.transaction_timeout_ms);
-        return later(envelope, producer.map(move |producer| respond(understood(envelope, producer))));
+        let producer = call.node().init_transactions(id.to_string(), known, request.transaction_timeout_ms);
+        let envelope = call.envelope();
+        return call.respond_later(producer.map(move |producer| respond(understood(envelope, producer))));
     }
     // An idempotent producer that comes back with an old id gets a new one, as in Kafka.
-    later(envelope, session.node.init_producer_id().map(respond))
+    call.respond_later(call.node().init_producer_id().map(respond))
 }
 
 fn check(rights: &Rights, request: &InitProducerIdRequest) -> Result<(), ResponseError> {

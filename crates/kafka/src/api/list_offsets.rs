@@ -22,26 +22,18 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, FoundOffset, OffsetQuery, OffsetSpec, TopicInfo},
-        request::Envelope,
-        rights::Rights,
         session::Session,
     },
-    Pending, epoch,
-    unknown_topics::later_confirmed,
+    Call, Pending, epoch,
 };
 
 const NOT_FOUND: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
 
-pub(super) fn start<B: Backend>(
-    session: &Arc<Session<B>>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: ListOffsetsRequest,
-) -> Pending {
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: ListOffsetsRequest) -> Pending {
+    let version = call.version();
     let read_committed = request.isolation_level == 1;
     let (requested, rejected) =
-        rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.name);
+        call.rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected: Vec<_> = rejected.into_iter().map(|topic| reject(version, topic)).collect();
     let mut occurrences: HashMap<TopicName, HashMap<i32, u32>> = HashMap::new();
     for topic in &requested {
@@ -53,7 +45,7 @@ pub(super) fn start<B: Backend>(
     let topics: Vec<_> = requested
         .into_iter()
         .map(|topic| {
-            let found = session.node.topic(&topic.name);
+            let found = call.node().topic(&topic.name);
             let name = topic.name;
             let occurrences = occurrences.get(&name);
             let is_repeated = |index| occurrences.and_then(|all| all.get(&index)).is_some_and(|n| *n > 1);
@@ -70,7 +62,8 @@ pub(super) fn start<B: Backend>(
                         }
                         // Boxed, so that only the partitions that exist take the memory of a look-up.
                         (Ok(spec), Some(found)) => Either::Left(
-                            look_up(session, version, found, query(&partition, spec, read_committed)).boxed(),
+                            look_up(&call.session, version, found, query(&partition, spec, read_committed))
+                                .boxed(),
                         ),
                     }
                 };
@@ -85,7 +78,7 @@ pub(super) fn start<B: Backend>(
         topics.extend(rejected);
         ListOffsetsResponse::default().with_topics(topics)
     };
-    later_confirmed(&session.node, envelope, session.between_fetches(join_all(topics)).map(respond))
+    call.respond_confirmed(call.session.between_fetches(join_all(topics)).map(respond))
 }
 
 fn reject(version: i16, topic: ListOffsetsTopic) -> ListOffsetsTopicResponse {

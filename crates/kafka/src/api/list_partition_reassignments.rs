@@ -6,21 +6,12 @@ use kafka_protocol::messages::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Reassignment},
-        request::Envelope,
-        response::Response,
-        session::Session,
-    },
-    partitions_by_topic, text,
+    super::backend::{Backend, Reassignment},
+    Call, Pending, partitions_by_topic, text,
 };
 
-pub(super) fn handle<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: &ListPartitionReassignmentsRequest,
-) -> Response {
-    let mut listed = session.node.list_reassignments();
+pub(super) fn handle<B: Backend>(call: &Call<B>, request: ListPartitionReassignmentsRequest) -> Pending {
+    let mut listed = call.node().list_reassignments();
     // Clients would take a reassignment that neither adds nor removes a replica for one that cannot be
     // cancelled.
     listed.retain(Reassignment::is_in_progress);
@@ -33,7 +24,7 @@ pub(super) fn handle<B: Backend>(
         });
     }
     let topics = listed.chunk_by(|one, next| one.topic == next.topic).map(respond_topic);
-    Response::encode(envelope, &ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))
+    call.respond(&ListPartitionReassignmentsResponse::default().with_topics(topics.collect()))
 }
 
 fn respond_topic(reassignments: &[Reassignment]) -> OngoingTopicReassignment {

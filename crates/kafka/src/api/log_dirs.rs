@@ -22,20 +22,12 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, HeldReplica},
-        request::Envelope,
-        session::Session,
-    },
-    Pending, code, later, partitions_by_topic, text,
+    super::backend::{Backend, HeldReplica},
+    Call, Pending, code, partitions_by_topic, text,
 };
 
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: DescribeLogDirsRequest,
-) -> Pending {
-    let described = session.node.log_dir().map(move |mut dir| {
+pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeLogDirsRequest) -> Pending {
+    let described = call.node().log_dir().map(move |mut dir| {
         // Null requests all.
         if let Some(topics) = &request.topics {
             let requested =
@@ -52,7 +44,7 @@ pub(super) fn describe<B: Backend>(
             .with_usable_bytes(dir.usable_bytes);
         DescribeLogDirsResponse::default().with_results(vec![result])
     });
-    later(envelope, described)
+    call.respond_later(described)
 }
 
 fn respond_topic(replicas: &[HeldReplica]) -> DescribeLogDirsTopic {
@@ -66,12 +58,8 @@ fn respond_topic(replicas: &[HeldReplica]) -> DescribeLogDirsTopic {
     DescribeLogDirsTopic::default().with_name(name).with_partitions(replicas.iter().map(partition).collect())
 }
 
-pub(super) fn alter<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: AlterReplicaLogDirsRequest,
-) -> Pending {
-    let altered = session.node.log_dir().map(move |dir| {
+pub(super) fn alter<B: Backend>(call: &Call<B>, request: AlterReplicaLogDirsRequest) -> Pending {
+    let altered = call.node().log_dir().map(move |dir| {
         let held = partitions_by_topic(
             dir.replicas.iter().map(|one| (&*one.topic, slice::from_ref(&one.partition))),
         );
@@ -82,7 +70,7 @@ pub(super) fn alter<B: Backend>(
         let results = results.map(|(is_ours, topic)| respond_move(&held, is_ours, topic));
         AlterReplicaLogDirsResponse::default().with_results(results.collect())
     });
-    later(envelope, altered)
+    call.respond_later(altered)
 }
 
 fn respond_move(

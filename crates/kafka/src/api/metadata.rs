@@ -20,12 +20,9 @@ use uuid::Uuid;
 use super::{
     super::{
         backend::{Backend, BrokerInfo, ClusterInfo, Identity, PartitionInfo, TopicInfo},
-        request::Envelope,
-        response::Response,
         rights::Rights,
-        session::Session,
     },
-    Pending, code, each_once, later, now, operations, text,
+    Call, Pending, code, each_once, operations, text,
     unknown_topics::is_unknown,
 };
 
@@ -49,14 +46,10 @@ enum TopicLookup {
     },
 }
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: MetadataRequest,
-) -> Pending {
-    let (node, listener) = (Arc::clone(&session.node), Arc::clone(&session.listener));
-    let version = envelope.version;
+pub(super) fn start<B: Backend>(call: &Call<B>, request: MetadataRequest) -> Pending {
+    let rights = call.rights.clone();
+    let (node, listener) = (Arc::clone(&call.session.node), Arc::clone(&call.session.listener));
+    let version = call.version();
     let cluster_operations = operations::on_cluster(&rights, request.include_cluster_authorized_operations);
     let (wants_operations, of) = (request.include_topic_authorized_operations, rights.clone());
     let respond = move |node: &B, topics: Vec<TopicLookup>| {
@@ -71,7 +64,7 @@ pub(super) fn start<B: Backend>(
     let Some(requested) = requested_topics(version, request.topics) else {
         let is_seen = |topic: &Arc<TopicInfo>| rights.could_topic(Operation::Describe, &topic.name);
         let topics = node.topics().into_iter().filter(is_seen).map(TopicLookup::Found).collect();
-        return now(Response::encode(envelope, &respond(&node, topics)));
+        return call.respond(&respond(&node, topics));
     };
     let may_create = node.settings().auto_create_topics && request.allow_auto_topic_creation;
     let topics: Vec<_> =
@@ -80,10 +73,10 @@ pub(super) fn start<B: Backend>(
         .iter()
         .any(|topic| matches!(topic, TopicLookup::Failed { error, .. } if is_unknown(error.code())))
     {
-        return now(Response::encode(envelope, &respond(&node, topics)));
+        return call.respond(&respond(&node, topics));
     }
-    let identity = session.identity.clone();
-    later(envelope, async move {
+    let identity = call.identity();
+    call.respond_later(async move {
         let mut topics = confirm_missing(&*node, &rights, version, topics).await;
         if may_create {
             topics = create_missing(&*node, &rights, identity, topics).await;

@@ -1,5 +1,5 @@
-//! The request handlers, one file per API. A handler takes a decoded request, calls the [`Backend`], and
-//! returns the response.
+//! The request handlers, one file per API. A handler takes the [`Call`] and its decoded request, calls the
+//! [`Backend`], and returns the response.
 //!
 //! Whatever must happen in the order of the requests (decoding, and calling the backend) happens before the
 //! handler returns. The rest happens in the future that it returns.
@@ -8,6 +8,7 @@ mod alter_configs;
 mod alter_partition_reassignments;
 mod api_versions;
 mod budgeted;
+mod call;
 mod client_quotas;
 mod config_resource;
 mod consumer_groups;
@@ -68,7 +69,7 @@ use futures::{FutureExt, future::BoxFuture};
 use kafka_protocol::{
     error::ResponseError,
     messages::{ApiKey, CreateTopicsRequest},
-    protocol::{Encodable, StrBytes},
+    protocol::StrBytes,
 };
 
 use super::{
@@ -77,16 +78,15 @@ use super::{
     budget::Held,
     clients::RecordedTopics,
     cpu_time::charged,
-    request::{Envelope, Incoming, Request},
+    request::{Incoming, Request},
     response::Response,
     rights::Rights,
     schema::Malformed,
     session::Session,
     versions::Access,
-    vitals::errors::ErrorCodes,
 };
+use call::Call;
 pub(crate) use fetch::FetchSession;
-use mutations::Mutations;
 
 /// From this [weight](Request::weight) on, the response to any request may be too large to stay outside the
 /// budget.
@@ -116,15 +116,15 @@ pub(crate) fn start<B: Backend>(
         Incoming::ApiVersionsTooNew { correlation } => return Ok(now(api_versions::too_new(correlation))),
     };
     let quota = session.quota(Key::RequestPercentage, &request);
-    let response = charged(quota, request.envelope, || begin(session, &request, held, noted))?;
     let may_be_large = request.weight() >= MANY_ELEMENTS
         && !matches!(request.envelope.api(), ApiKey::Fetch | ApiKey::ShareFetch);
+    let response = charged(quota, request.envelope, || begin(session, request, held, noted))?;
     Ok(if may_be_large { budgeted::after_encoding(session, response) } else { response })
 }
 
 fn begin<B: Backend>(
     session: &Arc<Session<B>>,
-    request: &Request,
+    request: Request,
     held: &mut Held,
     noted: &mut RecordedTopics,
 ) -> Result<Pending, Malformed> {
@@ -133,151 +133,124 @@ fn begin<B: Backend>(
     if let Access::Cluster(operation) = envelope.served.access
         && !rights.may_cluster(operation)
     {
-        return unauthorized::handle(request, operation).map(now);
+        return unauthorized::handle(&Call { session: Arc::clone(session), rights, request }, operation);
     }
     if matches!(envelope.api(), ApiKey::Metadata | ApiKey::FindCoordinator | ApiKey::InitProducerId) {
         session.note_lookup();
     }
     Ok(match envelope.api() {
         ApiKey::Produce => {
-            let quota = session.quota(Key::ProducerByteRate, request);
+            let quota = session.quota(Key::ProducerByteRate, &request);
             quota.charge(request.bytes);
             produce::start(
                 session,
                 &rights,
                 envelope,
                 quota,
-                session.noting(request, noted),
+                session.noting(&request, noted),
                 request.decode()?,
             )
         }
         ApiKey::Fetch => {
-            let quota = session.quota(Key::ConsumerByteRate, request);
+            let quota = session.quota(Key::ConsumerByteRate, &request);
             fetch::start(
                 session,
                 &rights,
                 envelope,
                 quota,
-                session.noting(request, noted),
+                session.noting(&request, noted),
                 request.decode()?,
                 held,
             )
         }
-        ApiKey::ShareFetch => share::records::fetch(session, rights, request, held, noted)?,
-        ApiKey::ListOffsets => list_offsets::start(session, &rights, envelope, request.decode()?),
-        ApiKey::OffsetForLeaderEpoch => {
-            offset_for_leader_epoch::start(session, &rights, envelope, request.decode()?)
-        }
-        ApiKey::ApiVersions => now(api_versions::handle(&*session.node, request)?),
-        ApiKey::InitProducerId => init_producer_id::start(session, &rights, envelope, &request.decode()?),
-        ApiKey::CreateTopics => {
-            let mutations = Mutations::of(session, request, 6);
-            let request: CreateTopicsRequest = request.decode()?;
-            if request.validate_only {
-                query::run(session, move |session| {
-                    create_topics::start(session, &rights, envelope, mutations, request)
-                })
-            } else {
-                create_topics::start(session, &rights, envelope, mutations, request)
-            }
-        }
-        ApiKey::DeleteTopics => {
-            let mutations = Mutations::of(session, request, 5);
-            delete_topics::start(session, &rights, envelope, mutations, request.decode()?)
-        }
-        ApiKey::CreatePartitions => {
-            let mutations = Mutations::of(session, request, 3);
-            create_partitions::start(session, &rights, envelope, mutations, request.decode()?)
-        }
-        ApiKey::DeleteRecords => delete_records::start(session, &rights, envelope, request.decode()?),
-        ApiKey::AlterPartitionReassignments => {
-            alter_partition_reassignments::start(session, envelope, request.decode()?)
-        }
-        ApiKey::ElectLeaders => elect_leaders::start(session, envelope, request.decode()?),
-        ApiKey::IncrementalAlterConfigs => {
-            alter_configs::incremental(session, &rights, envelope, request.decode()?)
-        }
-        ApiKey::AlterConfigs => alter_configs::replacing(session, &rights, envelope, request.decode()?),
-        ApiKey::AlterReplicaLogDirs => log_dirs::alter(session, envelope, request.decode()?),
-        ApiKey::DescribeCluster => {
-            now(describe_cluster::handle(session, &rights, envelope, &request.decode()?))
-        }
-        ApiKey::FindCoordinator => find_coordinator::start(session, &rights, envelope, request.decode()?),
-        ApiKey::Metadata => {
-            let request = request.decode()?;
-            query::run(session, move |session| metadata::start(session, rights, envelope, request))
-        }
-        ApiKey::DescribeLogDirs => {
-            let request = request.decode()?;
-            query::run(session, move |session| log_dirs::describe(session, envelope, request))
-        }
-        ApiKey::DescribeConfigs => {
-            let request = request.decode()?;
-            query::run(session, move |session| describe_configs::start(session, &rights, envelope, request))
-        }
-        ApiKey::DescribeTopicPartitions => {
-            let request = request.decode()?;
-            query::run(session, move |session| {
-                describe_topic_partitions::start(session, rights, envelope, request)
-            })
-        }
-        ApiKey::ListPartitionReassignments => {
-            let request = request.decode()?;
-            query::run(session, move |session| {
-                now(list_partition_reassignments::handle(session, envelope, &request))
-            })
-        }
-        ApiKey::SaslHandshake => now(sasl::handshake(envelope)),
-        ApiKey::SaslAuthenticate => now(sasl::authenticate(envelope)),
-        ApiKey::DescribeClientQuotas => {
-            let request = request.decode()?;
-            query::run(session, move |session| now(client_quotas::describe(session, envelope, request)))
-        }
-        ApiKey::AlterClientQuotas => client_quotas::alter(session, envelope, request.decode()?),
-        ApiKey::DescribeUserScramCredentials => {
-            let request = request.decode()?;
-            query::run(session, move |session| now(user_credentials::describe(session, envelope, request)))
-        }
-        ApiKey::AlterUserScramCredentials => user_credentials::alter(session, envelope, request.decode()?),
-        ApiKey::DescribeAcls => {
-            let request = request.decode()?;
-            query::run(session, move |session| {
-                now(describe_acls::handle(session, &rights, envelope, request))
-            })
-        }
-        ApiKey::CreateAcls => create_acls::start(session, &rights, envelope, request.decode()?),
-        ApiKey::DeleteAcls => delete_acls::start(session, &rights, envelope, request.decode()?),
-        _ => return begin_cluster_request(session, rights, request),
+        ApiKey::ShareFetch => share::records::fetch(session, rights, &request, held, noted)?,
+        _ => dispatch(Call { session: Arc::clone(session), rights, request })?,
     })
 }
 
-fn begin_cluster_request<B: Backend>(
-    session: &Arc<Session<B>>,
-    rights: Rights,
-    request: &Request,
-) -> Result<Pending, Malformed> {
-    let envelope = request.envelope;
-    Ok(match envelope.api() {
-        ApiKey::AddRaftVoter => now(raft_voters::add(session, envelope, &request.decode()?)),
-        ApiKey::RemoveRaftVoter => now(raft_voters::remove(session, envelope, &request.decode()?)),
-        ApiKey::DescribeQuorum => describe_quorum::start(session, envelope, request.decode()?),
-        ApiKey::UpdateFeatures => now(update_features::handle(envelope, request.decode()?)),
-        ApiKey::UnregisterBroker => now(unregister_broker::handle(session, envelope, &request.decode()?)),
-        ApiKey::GetTelemetrySubscriptions => {
-            now(telemetry::subscriptions(session, envelope, &request.decode()?))
+/// Starts a request that carries no records.
+fn dispatch<B: Backend>(call: Call<B>) -> Result<Pending, Malformed> {
+    Ok(match call.envelope().api() {
+        ApiKey::ListOffsets => list_offsets::start(&call, call.decode()?),
+        ApiKey::OffsetForLeaderEpoch => offset_for_leader_epoch::start(&call, call.decode()?),
+        ApiKey::ApiVersions => now(api_versions::handle(call.node(), &call.request)?),
+        ApiKey::InitProducerId => init_producer_id::start(&call, &call.decode()?),
+        ApiKey::CreateTopics => {
+            let request: CreateTopicsRequest = call.decode()?;
+            if request.validate_only {
+                query::run_decoded(request, call, create_topics::start)
+            } else {
+                create_topics::start(&call, request)
+            }
         }
-        ApiKey::PushTelemetry => now(telemetry::push(session, envelope, &request.decode()?)),
-        ApiKey::ListConfigResources => {
-            let request = request.decode()?;
-            query::run(session, move |session| {
-                now(list_config_resources::handle(session, envelope, &request))
-            })
-        }
+        ApiKey::DeleteTopics => delete_topics::start(&call, call.decode()?),
+        ApiKey::CreatePartitions => create_partitions::start(&call, call.decode()?),
+        ApiKey::DeleteRecords => delete_records::start(&call, call.decode()?),
+        ApiKey::AlterPartitionReassignments => alter_partition_reassignments::start(&call, call.decode()?),
+        ApiKey::ElectLeaders => elect_leaders::start(&call, call.decode()?),
+        ApiKey::IncrementalAlterConfigs => alter_configs::incremental(&call, call.decode()?),
+        ApiKey::AlterConfigs => alter_configs::replacing(&call, call.decode()?),
+        ApiKey::AlterReplicaLogDirs => log_dirs::alter(&call, call.decode()?),
+        ApiKey::DescribeCluster => describe_cluster::handle(&call, &call.decode()?),
+        ApiKey::FindCoordinator => find_coordinator::start(&call, call.decode()?),
+        ApiKey::Metadata => query::run(call, metadata::start)?,
+        ApiKey::DescribeLogDirs => query::run(call, log_dirs::describe)?,
+        ApiKey::DescribeConfigs => query::run(call, describe_configs::start)?,
+        ApiKey::DescribeTopicPartitions => query::run(call, describe_topic_partitions::start)?,
+        ApiKey::ListPartitionReassignments => query::run(call, list_partition_reassignments::handle)?,
+        ApiKey::SaslHandshake => sasl::handshake(&call),
+        ApiKey::SaslAuthenticate => sasl::authenticate(&call),
+        ApiKey::DescribeClientQuotas => query::run(call, client_quotas::describe)?,
+        ApiKey::AlterClientQuotas => client_quotas::alter(&call, call.decode()?),
+        ApiKey::DescribeUserScramCredentials => query::run(call, user_credentials::describe)?,
+        ApiKey::AlterUserScramCredentials => user_credentials::alter(&call, call.decode()?),
+        ApiKey::DescribeAcls => query::run(call, describe_acls::handle)?,
+        ApiKey::CreateAcls => create_acls::start(&call, call.decode()?),
+        ApiKey::DeleteAcls => delete_acls::start(&call, call.decode()?),
+        ApiKey::AddRaftVoter => raft_voters::add(&call, &call.decode()?),
+        ApiKey::RemoveRaftVoter => raft_voters::remove(&call, &call.decode()?),
+        ApiKey::DescribeQuorum => describe_quorum::start(&call, call.decode()?),
+        ApiKey::UpdateFeatures => update_features::handle(&call, call.decode()?),
+        ApiKey::UnregisterBroker => unregister_broker::handle(&call, &call.decode()?),
+        ApiKey::GetTelemetrySubscriptions => telemetry::subscriptions(&call, &call.decode()?),
+        ApiKey::PushTelemetry => telemetry::push(&call, &call.decode()?),
+        ApiKey::ListConfigResources => query::run(call, list_config_resources::handle)?,
         ApiKey::CreateDelegationToken
         | ApiKey::RenewDelegationToken
         | ApiKey::ExpireDelegationToken
-        | ApiKey::DescribeDelegationToken => now(delegation_tokens::handle(session, request)?),
-        _ => return transactions::start(session, rights, request),
+        | ApiKey::DescribeDelegationToken => delegation_tokens::handle(&call)?,
+        ApiKey::AddPartitionsToTxn => transactions::add_partitions(&call, call.decode()?),
+        ApiKey::AddOffsetsToTxn => transactions::add_offsets(&call, &call.decode()?),
+        ApiKey::TxnOffsetCommit => transactions::commit_offsets(&call, call.decode()?),
+        ApiKey::EndTxn => transactions::end(&call, &call.decode()?),
+        ApiKey::WriteTxnMarkers => transaction_administration::write_markers(&call, call.decode()?),
+        ApiKey::DescribeProducers => query::run(call, transaction_administration::describe_producers)?,
+        ApiKey::DescribeTransactions => query::run(call, transaction_administration::describe)?,
+        ApiKey::ListTransactions => query::run(call, transaction_administration::list)?,
+        ApiKey::JoinGroup => groups::join(&call, call.decode()?),
+        ApiKey::SyncGroup => groups::sync(&call, call.decode()?),
+        ApiKey::Heartbeat => groups::heartbeat(&call, call.decode()?),
+        ApiKey::LeaveGroup => groups::leave(&call, call.decode()?),
+        ApiKey::ConsumerGroupHeartbeat => consumer_groups::heartbeat(&call, call.decode()?),
+        ApiKey::ConsumerGroupDescribe => query::run(call, consumer_groups::describe)?,
+        ApiKey::StreamsGroupHeartbeat => streams_groups::heartbeat(&call, call.decode()?),
+        ApiKey::StreamsGroupDescribe => query::run(call, streams_groups::describe)?,
+        ApiKey::OffsetCommit => group_offsets::commit(&call, call.decode()?),
+        ApiKey::OffsetFetch => query::run(call, group_offsets::fetch)?,
+        ApiKey::OffsetDelete => group_offsets::delete(&call, call.decode()?),
+        ApiKey::DescribeGroups => query::run(call, group_administration::describe)?,
+        ApiKey::ListGroups => query::run(call, group_administration::list)?,
+        ApiKey::DeleteGroups => group_administration::delete(&call, call.decode()?),
+        ApiKey::ShareAcknowledge => share::records::acknowledge(&call, call.request.decode_as_sent()?),
+        ApiKey::ShareGroupHeartbeat => share::groups::heartbeat(&call, call.decode()?),
+        ApiKey::ShareGroupDescribe => query::run(call, share::groups::describe)?,
+        ApiKey::DescribeShareGroupOffsets => {
+            // Transcoding would drop a link's tagged field.
+            query::run_decoded(call.request.decode_as_sent()?, call, share::positions::describe)
+        }
+        ApiKey::AlterShareGroupOffsets => share::offsets::alter(&call, call.decode()?),
+        ApiKey::DeleteShareGroupOffsets => share::offsets::delete(&call, call.decode()?),
+        _ => return Err(not_served(&call.request)),
     })
 }
 
@@ -298,14 +271,6 @@ pub(crate) fn versions(node: &impl Backend, incoming: &Incoming) -> Result<Optio
 /// Returns a response that is ready.
 fn now(response: Response) -> Pending {
     futures::future::ready(response).boxed()
-}
-
-/// Encodes a response as soon as it is ready.
-fn later<R: Encodable + ErrorCodes + Send>(
-    envelope: Envelope,
-    response: impl Future<Output = R> + Send + 'static,
-) -> Pending {
-    response.map(move |response| Response::encode(envelope, &response)).boxed()
 }
 
 fn not_served(request: &Request) -> Malformed {

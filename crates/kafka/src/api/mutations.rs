@@ -4,10 +4,9 @@ use kafka_protocol::error::ResponseError;
 
 use super::super::{
     backend::{Backend, Failure},
-    request::Request,
-    session::Session,
     throttle::Quota,
 };
+use super::Call;
 use chronik_quota::Key;
 
 /// The most partitions that a topic can have. A request for more is rejected later, and until then counts as
@@ -25,9 +24,9 @@ pub(super) struct Mutations {
 impl Mutations {
     /// Looks up the client's quota. Clients know `THROTTLING_QUOTA_EXCEEDED` from version `known_since` of
     /// the request on.
-    pub(super) fn of<B: Backend>(session: &Session<B>, request: &Request, known_since: i16) -> Self {
-        let quota = session.quota(Key::ControllerMutationRate, request);
-        Self { quota, knows_error: request.envelope.version >= known_since }
+    pub(super) fn of<B: Backend>(call: &Call<B>, known_since: i16) -> Self {
+        let quota = call.session.quota(Key::ControllerMutationRate, &call.request);
+        Self { quota, knows_error: call.version() >= known_since }
     }
 
     /// Charges this many partitions to the quota, or rejects them if the quota is used up.

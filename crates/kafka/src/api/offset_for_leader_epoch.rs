@@ -14,50 +14,39 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, EpochEnd, TopicInfo},
-        request::Envelope,
-        rights::Rights,
-        session::Session,
-    },
-    CONCURRENT_CONFIRMATIONS, Pending, epoch,
-    unknown_topics::later_confirmed,
+    super::backend::{Backend, EpochEnd, TopicInfo},
+    CONCURRENT_CONFIRMATIONS, Call, Pending, epoch,
 };
 
-pub(super) fn start<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: OffsetForLeaderEpochRequest,
-) -> Pending {
+pub(super) fn start<B: Backend>(call: &Call<B>, request: OffsetForLeaderEpochRequest) -> Pending {
     // Brokers may query every topic.
-    let (requested, rejected) = if rights.could_cluster(Operation::ClusterAction) {
+    let (requested, rejected) = if call.rights.could_cluster(Operation::ClusterAction) {
         (request.topics, Vec::new())
     } else {
-        rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.topic)
+        call.rights.divide(Operation::Describe, ResourceType::Topic, request.topics, |topic| &topic.topic)
     };
     let rejected: Vec<_> = rejected.into_iter().map(reject).collect();
     let (mut topics, mut partitions) = (Vec::new(), Vec::new());
     for topic in requested {
-        let found = session.node.topic(&topic.topic);
+        let found = call.node().topic(&topic.topic);
         partitions
             .extend(topic.partitions.into_iter().map(|partition| (topics.len(), found.clone(), partition)));
         topics.push(OffsetForLeaderTopicResult::default().with_topic(topic.topic));
     }
     topics.extend(rejected);
-    let node = Arc::clone(&session.node);
+    let node = Arc::clone(&call.session.node);
     let look_ups = stream::iter(partitions).map(move |(position, topic, partition)| {
         let node = Arc::clone(&node);
         async move { (position, respond(partition.partition, look_up(&*node, topic, &partition).await)) }
     });
     let mut results = look_ups.buffered(CONCURRENT_CONFIRMATIONS).boxed();
-    let response = session.between_fetches(async move {
+    let response = call.session.between_fetches(async move {
         while let Some((position, result)) = results.next().await {
             topics[position].partitions.push(result);
         }
         OffsetForLeaderEpochResponse::default().with_topics(topics)
     });
-    later_confirmed(&session.node, envelope, response)
+    call.respond_confirmed(response)
 }
 
 async fn look_up<B: Backend>(

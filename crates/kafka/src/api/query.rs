@@ -8,22 +8,33 @@
 use std::{sync::Arc, task::Poll};
 
 use futures::FutureExt;
+use kafka_protocol::protocol::Decodable;
 
 use super::{
-    super::{backend::Backend, offload::Offloaded, response::Response, session::Session},
-    Pending,
+    super::{backend::Backend, offload::Offloaded, response::Response, schema::Malformed},
+    Call, Pending,
 };
 
-/// Runs a query. The work begins when the query's turn comes.
-pub(super) fn run<B: Backend>(
-    session: &Arc<Session<B>>,
-    query: impl FnOnce(&Session<B>) -> Pending + Send + 'static,
+/// Decodes a query, and runs it. The work begins when the query's turn comes.
+pub(super) fn run<B: Backend, R: Decodable + Send + 'static>(
+    call: Call<B>,
+    handler: fn(&Call<B>, R) -> Pending,
+) -> Result<Pending, Malformed> {
+    Ok(run_decoded(call.decode()?, call, handler))
+}
+
+/// Like [`run`], for a request that the caller has decoded.
+pub(super) fn run_decoded<B: Backend, R: Send + 'static>(
+    request: R,
+    call: Call<B>,
+    handler: fn(&Call<B>, R) -> Pending,
 ) -> Pending {
+    let session = Arc::clone(&call.session);
     let (before, turn) = session.turn();
-    let (session, for_query) = (Arc::clone(session), Arc::clone(session));
+    let query = move || handler(&call, request);
     async move {
         before.over().await;
-        let mut handler = Offloaded::new(async move { query(&for_query).await }.boxed());
+        let mut handler = Offloaded::new(async move { query().await }.boxed());
         loop {
             // Any poll may produce the response, which then holds this share until it gets its share of the
             // response budget.

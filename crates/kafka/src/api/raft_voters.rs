@@ -9,35 +9,19 @@ use kafka_protocol::{
 use super::{
     super::{
         backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
         session::Session,
     },
-    failed,
+    Call, Pending, failed,
 };
 
-pub(super) fn add<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: &AddRaftVoterRequest,
-) -> Response {
-    let (code, message) = failed(rejection(session, request.cluster_id.as_deref(), "add-node"));
-    Response::encode(
-        envelope,
-        &AddRaftVoterResponse::default().with_error_code(code).with_error_message(message),
-    )
+pub(super) fn add<B: Backend>(call: &Call<B>, request: &AddRaftVoterRequest) -> Pending {
+    let (code, message) = failed(rejection(&call.session, request.cluster_id.as_deref(), "add-node"));
+    call.respond(&AddRaftVoterResponse::default().with_error_code(code).with_error_message(message))
 }
 
-pub(super) fn remove<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: &RemoveRaftVoterRequest,
-) -> Response {
-    let (code, message) = failed(rejection(session, request.cluster_id.as_deref(), "remove-node"));
-    Response::encode(
-        envelope,
-        &RemoveRaftVoterResponse::default().with_error_code(code).with_error_message(message),
-    )
+pub(super) fn remove<B: Backend>(call: &Call<B>, request: &RemoveRaftVoterRequest) -> Pending {
+    let (code, message) = failed(rejection(&call.session, request.cluster_id.as_deref(), "remove-node"));
+    call.respond(&RemoveRaftVoterResponse::default().with_error_code(code).with_error_message(message))
 }
 
 fn rejection<B: Backend>(session: &Session<B>, cluster_id: Option<&str>, command: &str) -> Failure {

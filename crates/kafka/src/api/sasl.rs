@@ -7,16 +7,17 @@ use kafka_protocol::{
     messages::{SaslAuthenticateResponse, SaslHandshakeResponse},
 };
 
-use super::{super::request::Envelope, super::response::Response, text};
+use super::{Call, Pending, text};
+use crate::backend::Backend;
 
-pub(super) fn handshake(envelope: Envelope) -> Response {
+pub(super) fn handshake<B: Backend>(call: &Call<B>) -> Pending {
     let error = ResponseError::IllegalSaslState.code();
-    Response::encode(envelope, &SaslHandshakeResponse::default().with_error_code(error))
+    call.respond(&SaslHandshakeResponse::default().with_error_code(error))
 }
 
-pub(super) fn authenticate(envelope: Envelope) -> Response {
+pub(super) fn authenticate<B: Backend>(call: &Call<B>) -> Pending {
     let response = SaslAuthenticateResponse::default()
         .with_error_code(ResponseError::IllegalSaslState.code())
         .with_error_message(Some(text("SaslAuthenticate request received after successful authentication")));
-    Response::encode(envelope, &response)
+    call.respond(&response)
 }

@@ -18,19 +18,15 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        backend::{Backend, Client, Failure, NewTopic},
-        request::{Envelope, Request},
-        response::Response,
+        backend::{Backend, Failure, NewTopic},
         rights::Rights,
-        schema::Malformed,
         session::Session,
         vitals::membership::MemberRequest,
     },
-    MAX_CHANGES, Pending,
+    Call, MAX_CHANGES, Pending,
     budgeted::before_encoding,
-    create_topics, each_once, failed, later,
+    create_topics, each_once, failed,
     mutations::Mutations,
-    now,
     operations::on_group,
     text,
 };
@@ -43,28 +39,23 @@ const MISSING_SOURCE_TOPICS: i8 = 1;
 /// A stale topology, missing source topics, and incorrectly partitioned topics.
 const BLOCKING_STATUSES: [i8; 3] = [0, MISSING_SOURCE_TOPICS, 2];
 
-pub(super) fn heartbeat<B: Backend>(
-    session: &Arc<Session<B>>,
-    rights: Rights,
-    client: Client,
-    request: &Request,
-) -> Result<Pending, Malformed> {
-    let (envelope, heartbeat): (_, StreamsGroupHeartbeatRequest) = (request.envelope, request.decode()?);
-    if let Err(failure) = check(&*session.node, &rights, &heartbeat) {
+pub(super) fn heartbeat<B: Backend>(call: &Call<B>, heartbeat: StreamsGroupHeartbeatRequest) -> Pending {
+    let rights = call.rights.clone();
+    if let Err(failure) = check(call.node(), &rights, &heartbeat) {
         let (code, message) = failed(failure);
         let response =
             StreamsGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message);
-        return Ok(now(Response::encode(envelope, &response)));
+        return call.respond(&response);
     }
     let count = MemberRequest::of_epoch(
         heartbeat.member_epoch,
         heartbeat.instance_id.is_some(),
         heartbeat.rebalance_timeout_ms,
     )
-    .counter(&session.stats, &heartbeat.group_id);
-    let (creator, mutations) = (Arc::clone(session), Mutations::of(session, request, 0));
+    .counter(&call.session.stats, &heartbeat.group_id);
+    let (creator, mutations) = (Arc::clone(&call.session), Mutations::of(call, 0));
     let group = heartbeat.group_id.clone();
-    let reply = session.node.streams_heartbeat(client, heartbeat);
+    let reply = call.node().streams_heartbeat(call.client(), heartbeat);
     let response = async move {
         let (mut response, missing) = reply.await;
         count(response.error_code);
@@ -83,7 +74,7 @@ pub(super) fn heartbeat<B: Backend>(
         }
         response
     };
-    Ok(before_encoding(session, envelope, response))
+    before_encoding(call, response)
 }
 
 fn blocking_status(response: &StreamsGroupHeartbeatResponse) -> Option<StreamsStatus> {
@@ -173,13 +164,8 @@ async fn create<B: Backend>(
 }
 
 /// Groups that the client may not see come first in the response, with an error.
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: StreamsGroupDescribeRequest,
-) -> Pending {
+pub(super) fn describe<B: Backend>(call: &Call<B>, mut request: StreamsGroupDescribeRequest) -> Pending {
+    let rights = call.rights.clone();
     let rejected = |group, failure| {
         let (code, message) = failed(failure);
         DescribedGroup::default().with_group_id(group).with_error_code(code).with_error_message(message)
@@ -189,7 +175,7 @@ pub(super) fn describe<B: Backend>(
     let (groups, denied) =
         rights.divide(Operation::Describe, ResourceType::Group, groups, |group| group.as_str());
     request.group_ids = groups;
-    let described = session.node.call_coordinator(client, request).map(move |mut response| {
+    let described = call.forward(request).map(move |mut response| {
         for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
             if has_hidden_topic(&rights, group) {
                 let message = "The group uses topics that the client may not describe.";
@@ -206,7 +192,7 @@ pub(super) fn describe<B: Backend>(
         response.groups.splice(..0, denied);
         response
     });
-    later(envelope, described)
+    call.respond_later(described)
 }
 
 fn has_hidden_topic(rights: &Rights, group: &DescribedGroup) -> bool {

@@ -10,23 +10,20 @@ use kafka_protocol::{
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::{code, text};
+use super::{Call, Pending, code, text};
 use crate::{
     backend::Backend,
-    request::Envelope,
-    response::Response,
     session::Session,
     telemetry::{ClientAttributes, GZIP, MAX_PUSH_BYTES, Requested, decode},
 };
 
 pub(super) fn subscriptions<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
+    call: &Call<B>,
     request: &GetTelemetrySubscriptionsRequest,
-) -> Response {
+) -> Pending {
     let id = Some(request.client_instance_id).filter(|id| !id.is_nil()).unwrap_or_else(Uuid::new_v4);
-    let requested = requested_from(session, id);
-    session.stats.telemetry.lock().subscribe(id, &requested);
+    let requested = requested_from(&call.session, id);
+    call.session.stats.telemetry.lock().subscribe(id, &requested);
     let response = GetTelemetrySubscriptionsResponse::default()
         .with_client_instance_id(id)
         .with_subscription_id(requested.id)
@@ -36,16 +33,12 @@ pub(super) fn subscriptions<B: Backend>(
         // Only the last push is kept, so it must have the totals.
         .with_delta_temporality(false)
         .with_requested_metrics(requested.metrics.into_iter().map(text).collect());
-    Response::encode(envelope, &response)
+    call.respond(&response)
 }
 
-pub(super) fn push<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: &PushTelemetryRequest,
-) -> Response {
-    let error = store(session, request).err();
-    Response::encode(envelope, &PushTelemetryResponse::default().with_error_code(code(error)))
+pub(super) fn push<B: Backend>(call: &Call<B>, request: &PushTelemetryRequest) -> Pending {
+    let error = store(&call.session, request).err();
+    call.respond(&PushTelemetryResponse::default().with_error_code(code(error)))
 }
 
 fn store<B: Backend>(session: &Session<B>, request: &PushTelemetryRequest) -> Result<(), ResponseError> {

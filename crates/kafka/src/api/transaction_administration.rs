@@ -32,13 +32,10 @@ use tokio::sync::Semaphore;
 use super::{
     super::{
         backend::{Backend, ProducerIdentity, ProducerInfo, TransactionInfo},
-        request::Envelope,
         rights::Rights,
-        session::Session,
     },
-    CONCURRENT_CONFIRMATIONS, Pending, code, each_once, later, text,
+    CONCURRENT_CONFIRMATIONS, Call, Pending, code, each_once, text,
     topic_lookup::check_name,
-    unknown_topics::later_confirmed,
 };
 
 /// The states that Kafka has names for.
@@ -62,14 +59,10 @@ const MATCHING_WORK: usize = 1 << 32;
 /// A list of all ids may be as large as all that the coordinator keeps, so there is one at a time.
 static LISTING: Semaphore = Semaphore::const_new(1);
 
-pub(super) fn list<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: ListTransactionsRequest,
-) -> Pending {
-    let node = Arc::clone(&session.node);
-    later(envelope, async move {
+pub(super) fn list<B: Backend>(call: &Call<B>, request: ListTransactionsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let node = Arc::clone(&call.session.node);
+    call.respond_later(async move {
         let _listing = LISTING.acquire().await;
         let all = node.list_transactions().await;
         let reject = |error: ResponseError| ListTransactionsResponse::default().with_error_code(error.code());
@@ -116,14 +109,10 @@ fn whole(pattern: &str, id_bytes: usize) -> Option<Regex> {
     RegexBuilder::new(&format!("^(?:{pattern})$")).size_limit(size).build().ok()
 }
 
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: DescribeTransactionsRequest,
-) -> Pending {
-    let node = Arc::clone(&session.node);
-    later(envelope, async move {
+pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeTransactionsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let node = Arc::clone(&call.session.node);
+    call.respond_later(async move {
         let (node, rights) = (&node, &rights);
         let describe = |id: TransactionalId| async move {
             let found = if rights.may(Operation::Describe, ResourceType::TransactionalId, &id) {
@@ -161,12 +150,7 @@ fn described(rights: &Rights, found: TransactionInfo) -> TransactionState {
         .with_topics(topics.into_iter().map(topic).collect())
 }
 
-pub(super) fn describe_producers<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: DescribeProducersRequest,
-) -> Pending {
+pub(super) fn describe_producers<B: Backend>(call: &Call<B>, request: DescribeProducersRequest) -> Pending {
     let state = |known: ProducerInfo| {
         ProducerState::default()
             .with_producer_id(ProducerId(known.producer.id))
@@ -178,12 +162,12 @@ pub(super) fn describe_producers<B: Backend>(
     };
     let topics = each_once(request.topics, |topic| topic.name.clone()).into_iter().map(|topic| {
         let allowed = check_name(&topic.name).map_err(|failure| failure.error).and_then(|()| {
-            let may = rights.may_topic(Operation::Read, &topic.name);
+            let may = call.rights.may_topic(Operation::Read, &topic.name);
             may.then_some(()).ok_or(ResponseError::TopicAuthorizationFailed)
         });
         let partitions = each_once(topic.partition_indexes, |index| *index).into_iter().map(|index| {
             let partition = PartitionResponse::default().with_partition_index(index);
-            match allowed.and_then(|()| session.node.describe_producers(&topic.name, index)) {
+            match allowed.and_then(|()| call.node().describe_producers(&topic.name, index)) {
                 Ok(producers) => partition.with_active_producers(producers.into_iter().map(state).collect()),
                 Err(error) => partition.with_error_code(error.code()),
             }
@@ -191,18 +175,14 @@ pub(super) fn describe_producers<B: Backend>(
         TopicResponse::default().with_partitions(partitions.collect()).with_name(topic.name)
     });
     let response = DescribeProducersResponse::default().with_topics(topics.collect());
-    later_confirmed(&session.node, envelope, ready(response))
+    call.respond_confirmed(ready(response))
 }
 
-pub(super) fn write_markers<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: WriteTxnMarkersRequest,
-) -> Pending {
-    let may = rights.could_cluster(Operation::Alter) || rights.may_cluster(Operation::ClusterAction);
-    let (node, by) = (Arc::clone(&session.node), session.identity.clone());
-    later(envelope, async move {
+pub(super) fn write_markers<B: Backend>(call: &Call<B>, request: WriteTxnMarkersRequest) -> Pending {
+    let may =
+        call.rights.could_cluster(Operation::Alter) || call.rights.may_cluster(Operation::ClusterAction);
+    let (node, by) = (Arc::clone(&call.session.node), call.identity());
+    call.respond_later(async move {
         let mut aborts = Vec::new();
         for marker in &request.markers {
             let producer = ProducerIdentity { id: marker.producer_id.0, epoch: marker.producer_epoch };

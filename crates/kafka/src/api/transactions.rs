@@ -19,54 +19,14 @@ use kafka_protocol::{
 
 use super::{
     super::{
-        backend::{Addition, Backend, Client, InTransaction, ProducerIdentity, TopicInfo},
-        request::{Envelope, Request},
-        response::Response,
+        backend::{Addition, Backend, InTransaction, ProducerIdentity, TopicInfo},
+        request::Envelope,
         rights::Rights,
-        schema::Malformed,
-        session::Session,
     },
-    Pending, code, groups, later, now, query,
+    Call, Pending, code,
     topic_ids::TopicIds,
     topic_lookup::{Named, usable_topic},
-    transaction_administration as administration,
-    unknown_topics::later_confirmed,
 };
-
-/// Starts a request about transactions, and leaves all others to the handlers of groups.
-pub(super) fn start<B: Backend>(
-    session: &Arc<Session<B>>,
-    rights: Rights,
-    request: &Request,
-) -> Result<Pending, Malformed> {
-    let (node, envelope) = (&*session.node, request.envelope);
-    Ok(match envelope.api() {
-        ApiKey::AddPartitionsToTxn => add_partitions(&session.node, &rights, envelope, request.decode()?),
-        ApiKey::AddOffsetsToTxn => add_offsets(node, &rights, envelope, &request.decode()?),
-        ApiKey::TxnOffsetCommit => {
-            commit_offsets(&session.node, &rights, session.client(request), envelope, request.decode()?)
-        }
-        ApiKey::EndTxn => end(node, &rights, envelope, &request.decode()?),
-        ApiKey::WriteTxnMarkers => {
-            administration::write_markers(session, &rights, envelope, request.decode()?)
-        }
-        ApiKey::DescribeProducers => {
-            let decoded = request.decode()?;
-            query::run(session, move |session| {
-                administration::describe_producers(session, &rights, envelope, decoded)
-            })
-        }
-        ApiKey::DescribeTransactions => {
-            let decoded = request.decode()?;
-            query::run(session, move |session| administration::describe(session, rights, envelope, decoded))
-        }
-        ApiKey::ListTransactions => {
-            let decoded = request.decode()?;
-            query::run(session, move |session| administration::list(session, rights, envelope, decoded))
-        }
-        _ => return groups::start(session, rights, request),
-    })
-}
 
 pub(super) fn may_write(rights: &Rights, id: &str) -> Result<(), ResponseError> {
     let may = rights.may(Operation::Write, ResourceType::TransactionalId, id);
@@ -95,36 +55,32 @@ pub(super) fn understood<T>(
 /// Waits for the coordinator's response, if it was called.
 fn coordinator_response<T>(
     envelope: Envelope,
-    call: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
+    called: Result<impl Future<Output = Result<T, ResponseError>>, ResponseError>,
 ) -> impl Future<Output = Result<T, ResponseError>> {
-    match call {
+    match called {
         Ok(response) => Either::Left(response.map(move |response| understood(envelope, response))),
         Err(error) => Either::Right(ready(Err(error))),
     }
 }
 
 /// As in Kafka, no partition is added if one of them cannot be.
-fn add_partitions<B: Backend>(
-    node: &Arc<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    request: AddPartitionsToTxnRequest,
-) -> Pending {
+pub(super) fn add_partitions<B: Backend>(call: &Call<B>, request: AddPartitionsToTxnRequest) -> Pending {
     let id = request.v3_and_below_transactional_id.to_string();
     let producer = ProducerIdentity {
         id: request.v3_and_below_producer_id.0,
         epoch: request.v3_and_below_producer_epoch,
     };
-    let allowed = may_write(rights, &id);
+    let allowed = may_write(&call.rights, &id);
     let (mut attempted, mut partitions, mut topics) = (allowed, BTreeSet::new(), Vec::new());
     for topic in request.v3_and_below_topics {
-        let may = |name: &str| rights.may_topic(Operation::Write, name);
+        let may = |name: &str| call.rights.may_topic(Operation::Write, name);
         // A marker would be written to the partition, and clients do not write to internal topics.
         let writable = |found: Arc<TopicInfo>| {
             if found.internal { Err(ResponseError::TopicAuthorizationFailed) } else { Ok(found) }
         };
-        let found =
-            allowed.and_then(|()| usable_topic(&**node, Named::Name(&topic.name), may)).and_then(writable);
+        let found = allowed
+            .and_then(|()| usable_topic(call.node(), Named::Name(&topic.name), may))
+            .and_then(writable);
         let mut rejections = Vec::with_capacity(topic.partitions.len());
         for index in topic.partitions {
             let rejection = match &found {
@@ -142,7 +98,8 @@ fn add_partitions<B: Backend>(
         }
         topics.push((topic.name, rejections));
     }
-    let added = attempted.map(|()| node.add_to_transaction(id, producer, Addition::Partitions(partitions)));
+    let added =
+        attempted.map(|()| call.node().add_to_transaction(id, producer, Addition::Partitions(partitions)));
     let respond = move |added: Result<(), ResponseError>| {
         let partition = |(index, rejection): (i32, Option<ResponseError>)| {
             AddPartitionsToTxnPartitionResult::default()
@@ -156,43 +113,32 @@ fn add_partitions<B: Backend>(
         });
         AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect())
     };
-    later_confirmed(node, envelope, coordinator_response(envelope, added).map(respond))
+    call.respond_confirmed(coordinator_response(call.envelope(), added).map(respond))
 }
 
-fn add_offsets<B: Backend>(
-    node: &B,
-    rights: &Rights,
-    envelope: Envelope,
-    request: &AddOffsetsToTxnRequest,
-) -> Pending {
+pub(super) fn add_offsets<B: Backend>(call: &Call<B>, request: &AddOffsetsToTxnRequest) -> Pending {
     let (id, group) = (request.transactional_id.to_string(), request.group_id.to_string());
     let producer = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
-    let added = may_commit_offsets(rights, &id, &group)
-        .map(|()| node.add_to_transaction(id, producer, Addition::Offsets(group)));
+    let added = may_commit_offsets(&call.rights, &id, &group)
+        .map(|()| call.node().add_to_transaction(id, producer, Addition::Offsets(group)));
     let respond =
         |added: Result<(), _>| AddOffsetsToTxnResponse::default().with_error_code(code(added.err()));
-    later(envelope, coordinator_response(envelope, added).map(respond))
+    call.respond_later(coordinator_response(call.envelope(), added).map(respond))
 }
 
-fn commit_offsets<B: Backend>(
-    node: &Arc<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    mut request: TxnOffsetCommitRequest,
-) -> Pending {
+pub(super) fn commit_offsets<B: Backend>(call: &Call<B>, mut request: TxnOffsetCommitRequest) -> Pending {
     /// Topics are named by id from this version on (KIP-1319).
     const TOPIC_IDS: i16 = 6;
-    if let Err(error) = may_commit_offsets(rights, &request.transactional_id, &request.group_id) {
+    if let Err(error) = may_commit_offsets(&call.rights, &request.transactional_id, &request.group_id) {
         let topics = request.topics.into_iter().map(|topic| not_committed(topic, error)).collect();
-        return now(Response::encode(envelope, &TxnOffsetCommitResponse::default().with_topics(topics)));
+        return call.respond(&TxnOffsetCommitResponse::default().with_topics(topics));
     }
-    let (metadata, mut ids) = (Arc::clone(node), TopicIds::new(envelope.version >= TOPIC_IDS));
+    let (metadata, mut ids) = (Arc::clone(&call.session.node), TopicIds::new(call.version() >= TOPIC_IDS));
     let unknown = request.topics.extract_if(.., |topic| !ids.resolve(&*metadata, &mut topic.name));
     let unknown: Vec<_> = unknown.map(|topic| not_committed(topic, ResponseError::UnknownTopicId)).collect();
     let rejected;
     (request.topics, rejected) =
-        rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
+        call.rights.divide(Operation::Read, ResourceType::Topic, request.topics, |topic| &topic.name);
     let rejected =
         rejected.into_iter().map(|topic| not_committed(topic, ResponseError::TopicAuthorizationFailed));
     let respond = move |mut response: TxnOffsetCommitResponse| {
@@ -207,7 +153,7 @@ fn commit_offsets<B: Backend>(
         response.topics.extend(unknown);
         response
     };
-    later_confirmed(node, envelope, node.call_coordinator(client, request).map(respond))
+    call.respond_confirmed(call.forward(request).map(respond))
 }
 
 fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> TxnOffsetCommitResponseTopic {
@@ -219,19 +165,19 @@ fn not_committed(topic: TxnOffsetCommitRequestTopic, error: ResponseError) -> Tx
     TxnOffsetCommitResponseTopic::default().with_partitions(partitions.collect()).with_name(topic.name)
 }
 
-fn end<B: Backend>(node: &B, rights: &Rights, envelope: Envelope, request: &EndTxnRequest) -> Pending {
+pub(super) fn end<B: Backend>(call: &Call<B>, request: &EndTxnRequest) -> Pending {
     /// The producer speaks `transaction.version` 2 from this version on.
     const TRANSACTIONS_2: i16 = 5;
-    let is_version_2 = envelope.version >= TRANSACTIONS_2;
+    let is_version_2 = call.version() >= TRANSACTIONS_2;
     let transaction = InTransaction { id: request.transactional_id.as_str().into(), is_version_2 };
     let producer = ProducerIdentity { id: request.producer_id.0, epoch: request.producer_epoch };
-    let ended = may_write(rights, &transaction.id)
-        .map(|()| node.end_transaction(transaction, producer, request.committed));
+    let ended = may_write(&call.rights, &transaction.id)
+        .map(|()| call.node().end_transaction(transaction, producer, request.committed));
     let respond = move |ended: Result<ProducerIdentity, ResponseError>| match ended {
         Ok(next) if is_version_2 => {
             EndTxnResponse::default().with_producer_id(ProducerId(next.id)).with_producer_epoch(next.epoch)
         }
         other => EndTxnResponse::default().with_error_code(code(other.err())),
     };
-    later(envelope, coordinator_response(envelope, ended).map(respond))
+    call.respond_later(coordinator_response(call.envelope(), ended).map(respond))
 }

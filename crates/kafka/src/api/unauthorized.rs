@@ -30,8 +30,8 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{request::Request, response::Response, rights::rejection, schema::Malformed},
-    client_quotas, not_served, text,
+    super::{backend::Backend, rights::rejection, schema::Malformed},
+    Call, Pending, client_quotas, not_served, text,
 };
 
 /// Returns the response for a client that may not do `operation` on the cluster.
@@ -39,83 +39,64 @@ use super::{
 /// # Errors
 /// If the body is not valid for its message, or this function has no error response for the API. The
 /// connection then ends.
-pub(super) fn handle(request: &Request, operation: Operation) -> Result<Response, Malformed> {
-    let envelope = request.envelope;
+pub(super) fn handle<B: Backend>(call: &Call<B>, operation: Operation) -> Result<Pending, Malformed> {
     let code = rejection(ResourceType::Cluster).error.code();
     let message = Some(text(format!("The request needs {operation} permission.")));
-    Ok(match envelope.api() {
-        ApiKey::AlterReplicaLogDirs => Response::encode(envelope, &log_dirs(request.decode()?, code)),
-        ApiKey::DescribeLogDirs => {
-            Response::encode(envelope, &DescribeLogDirsResponse::default().with_error_code(code))
-        }
+    Ok(match call.envelope().api() {
+        ApiKey::AlterReplicaLogDirs => call.respond(&log_dirs(call.decode()?, code)),
+        ApiKey::DescribeLogDirs => call.respond(&DescribeLogDirsResponse::default().with_error_code(code)),
         ApiKey::ElectLeaders => {
-            let response = elections(request.decode()?, code, message.as_ref());
+            let response = elections(call.decode()?, code, message.as_ref());
             // Version 0 has errors only for partitions.
-            let code = if envelope.version >= 1 { code } else { 0 };
-            Response::encode(envelope, &response.with_error_code(code))
+            let code = if call.version() >= 1 { code } else { 0 };
+            call.respond(&response.with_error_code(code))
         }
-        ApiKey::AlterPartitionReassignments => {
-            Response::encode(envelope, &changes(request.decode()?, code, message))
-        }
-        ApiKey::ListPartitionReassignments => {
-            Response::encode(envelope, &reassignments(request.decode()?, code, message))
-        }
+        ApiKey::AlterPartitionReassignments => call.respond(&changes(call.decode()?, code, message)),
+        ApiKey::ListPartitionReassignments => call.respond(&reassignments(call.decode()?, code, message)),
         ApiKey::DescribeAcls => {
             let response = DescribeAclsResponse::default().with_error_code(code).with_error_message(message);
-            Response::encode(envelope, &response)
+            call.respond(&response)
         }
         ApiKey::CreateAcls => {
-            let decoded: CreateAclsRequest = request.decode()?;
+            let decoded: CreateAclsRequest = call.decode()?;
             let result = AclCreationResult::default().with_error_code(code).with_error_message(message);
             let results = vec![result; decoded.creations.len()];
-            Response::encode(envelope, &CreateAclsResponse::default().with_results(results))
+            call.respond(&CreateAclsResponse::default().with_results(results))
         }
         ApiKey::DeleteAcls => {
-            let decoded: DeleteAclsRequest = request.decode()?;
+            let decoded: DeleteAclsRequest = call.decode()?;
             let result = DeleteAclsFilterResult::default().with_error_code(code).with_error_message(message);
             let results = vec![result; decoded.filters.len()];
-            Response::encode(envelope, &DeleteAclsResponse::default().with_filter_results(results))
+            call.respond(&DeleteAclsResponse::default().with_filter_results(results))
         }
         ApiKey::DescribeClientQuotas => {
             let response = DescribeClientQuotasResponse::default().with_error_code(code).with_entries(None);
-            Response::encode(envelope, &response)
+            call.respond(&response)
         }
-        ApiKey::AlterClientQuotas => {
-            Response::encode(envelope, &quotas(request.decode()?, code, message.as_ref()))
-        }
+        ApiKey::AlterClientQuotas => call.respond(&quotas(call.decode()?, code, message.as_ref())),
         ApiKey::DescribeUserScramCredentials => {
-            let decoded: DescribeUserScramCredentialsRequest = request.decode()?;
+            let decoded: DescribeUserScramCredentialsRequest = call.decode()?;
             let result = DescribeUserScramCredentialsResult::default().with_error_code(code);
             let results = vec![result; decoded.users.unwrap_or_default().len()];
             let response = DescribeUserScramCredentialsResponse::default().with_error_code(code);
-            Response::encode(envelope, &response.with_results(results))
+            call.respond(&response.with_results(results))
         }
-        ApiKey::AlterUserScramCredentials => {
-            Response::encode(envelope, &passwords(request.decode()?, code, message.as_ref()))
-        }
-        ApiKey::DescribeQuorum => {
-            Response::encode(envelope, &DescribeQuorumResponse::default().with_error_code(code))
-        }
+        ApiKey::AlterUserScramCredentials => call.respond(&passwords(call.decode()?, code, message.as_ref())),
+        ApiKey::DescribeQuorum => call.respond(&DescribeQuorumResponse::default().with_error_code(code)),
         ApiKey::ListConfigResources => {
-            Response::encode(envelope, &ListConfigResourcesResponse::default().with_error_code(code))
+            call.respond(&ListConfigResourcesResponse::default().with_error_code(code))
         }
-        ApiKey::UpdateFeatures => Response::encode(
-            envelope,
-            &UpdateFeaturesResponse::default().with_error_code(code).with_error_message(message),
-        ),
-        ApiKey::AddRaftVoter => Response::encode(
-            envelope,
-            &AddRaftVoterResponse::default().with_error_code(code).with_error_message(message),
-        ),
-        ApiKey::RemoveRaftVoter => Response::encode(
-            envelope,
-            &RemoveRaftVoterResponse::default().with_error_code(code).with_error_message(message),
-        ),
-        ApiKey::UnregisterBroker => Response::encode(
-            envelope,
-            &UnregisterBrokerResponse::default().with_error_code(code).with_error_message(message),
-        ),
-        _ => return Err(not_served(request)),
+        ApiKey::UpdateFeatures => {
+            call.respond(&UpdateFeaturesResponse::default().with_error_code(code).with_error_message(message))
+        }
+        ApiKey::AddRaftVoter => {
+            call.respond(&AddRaftVoterResponse::default().with_error_code(code).with_error_message(message))
+        }
+        ApiKey::RemoveRaftVoter => call
+            .respond(&RemoveRaftVoterResponse::default().with_error_code(code).with_error_message(message)),
+        ApiKey::UnregisterBroker => call
+            .respond(&UnregisterBrokerResponse::default().with_error_code(code).with_error_message(message)),
+        _ => return Err(not_served(&call.request)),
     })
 }
 

@@ -5,22 +5,19 @@
 //!
 //! Must never: delay a response that reports nothing as unknown.
 
-use std::{iter::once, sync::Arc};
+use std::iter::once;
 
-use futures::FutureExt;
 use kafka_protocol::{
     error::ResponseError,
     messages::{self, TopicName},
-    protocol::{Encodable, StrBytes},
+    protocol::StrBytes,
 };
 use uuid::Uuid;
 
 use super::{
-    super::{backend::Backend, request::Envelope, response::Response, schema::topic_id},
-    Pending,
+    super::{backend::Backend, schema::topic_id},
     topic_lookup::Named,
 };
-use crate::vitals::errors::ErrorCodes;
 
 /// A response with an error code for each topic or partition.
 pub(super) trait TopicErrors {
@@ -41,21 +38,6 @@ pub(super) struct ErrorField<'a> {
 /// Whether the error code says that a topic or partition does not exist.
 pub(super) fn is_unknown(code: i16) -> bool {
     code == ResponseError::UnknownTopicOrPartition.code() || code == ResponseError::UnknownTopicId.code()
-}
-
-/// Like [`super::later`], for a response that has to be [confirmed](confirm).
-pub(super) fn later_confirmed<B: Backend, R: TopicErrors + Encodable + ErrorCodes + Send>(
-    node: &Arc<B>,
-    envelope: Envelope,
-    response: impl Future<Output = R> + Send + 'static,
-) -> Pending {
-    let node = Arc::clone(node);
-    async move {
-        let mut response = response.await;
-        confirm(&*node, &mut response).await;
-        Response::encode(envelope, &response)
-    }
-    .boxed()
 }
 
 /// Replaces the errors about unknown topics and partitions that current metadata does not confirm.

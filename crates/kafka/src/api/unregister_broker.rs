@@ -5,18 +5,11 @@ use kafka_protocol::{
     messages::{UnregisterBrokerRequest, UnregisterBrokerResponse},
 };
 
-use super::{
-    super::{backend::Backend, request::Envelope, response::Response, session::Session},
-    text,
-};
+use super::{super::backend::Backend, Call, Pending, text};
 
-pub(super) fn handle<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: &UnregisterBrokerRequest,
-) -> Response {
+pub(super) fn handle<B: Backend>(call: &Call<B>, request: &UnregisterBrokerRequest) -> Pending {
     let id = request.broker_id.0;
-    let (error, message) = if session.node.is_registered(id) {
+    let (error, message) = if call.node().is_registered(id) {
         let message =
             format!("broker {id} is a member of Raft groups; remove it with: chronikctl remove-node {id}");
         (ResponseError::InvalidRequest, message)
@@ -24,5 +17,5 @@ pub(super) fn handle<B: Backend>(
         (ResponseError::BrokerIdNotRegistered, format!("broker {id} is not registered"))
     };
     let response = UnregisterBrokerResponse::default().with_error_code(error.code());
-    Response::encode(envelope, &response.with_error_message(Some(text(message))))
+    call.respond(&response.with_error_message(Some(text(message))))
 }

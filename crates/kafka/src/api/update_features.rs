@@ -8,12 +8,13 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{backend::Failure, request::Envelope, response::Response},
+    super::backend::{Backend, Failure},
+    Call, Pending,
     api_versions::FEATURES,
     failed,
 };
 
-pub(super) fn handle(envelope: Envelope, request: UpdateFeaturesRequest) -> Response {
+pub(super) fn handle<B: Backend>(call: &Call<B>, request: UpdateFeaturesRequest) -> Pending {
     // A feature that is not finalized has level 0.
     let level =
         |name: &str| FEATURES.into_iter().find(|(known, _)| *known == name).map_or(0, |(_, level)| level);
@@ -28,11 +29,11 @@ pub(super) fn handle(envelope: Envelope, request: UpdateFeaturesRequest) -> Resp
             let (code, message) = failed(Failure::new(ResponseError::InvalidUpdateVersion, message));
             response.with_error_code(code).with_error_message(message)
         }
-        None if envelope.version >= 2 => response,
+        None if call.version() >= 2 => response,
         None => {
             let result = |name| UpdatableFeatureResult::default().with_feature(name).with_error_message(None);
             response.with_results(updates.into_iter().map(|update| result(update.feature)).collect())
         }
     };
-    Response::encode(envelope, &response)
+    call.respond(&response)
 }

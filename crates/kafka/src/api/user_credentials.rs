@@ -20,23 +20,14 @@ use kafka_protocol::{
 };
 
 use super::{
-    super::{
-        backend::{Backend, Failure},
-        request::Envelope,
-        response::Response,
-        session::Session,
-    },
-    Pending, check_count, failed, later, repeated, text,
+    super::backend::{Backend, Failure},
+    Call, Pending, check_count, failed, repeated, text,
 };
 
 type CredentialInfos = Vec<(ScramMechanism, u32)>;
 
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: DescribeUserScramCredentialsRequest,
-) -> Response {
-    let users: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
+pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeUserScramCredentialsRequest) -> Pending {
+    let users: BTreeMap<String, CredentialInfos> = call.node().users().into_iter().collect();
     let requested = request.users.unwrap_or_default();
     let results = if requested.is_empty() {
         users.into_iter().map(|(user, known)| respond(&user, Ok(known))).collect()
@@ -59,7 +50,7 @@ pub(super) fn describe<B: Backend>(
         };
         one_by_one.map(|name| respond(name, find(name))).collect()
     };
-    Response::encode(envelope, &DescribeUserScramCredentialsResponse::default().with_results(results))
+    call.respond(&DescribeUserScramCredentialsResponse::default().with_results(results))
 }
 
 fn respond(user: &str, known: Result<CredentialInfos, Failure>) -> DescribeUserScramCredentialsResult {
@@ -83,12 +74,8 @@ fn respond(user: &str, known: Result<CredentialInfos, Failure>) -> DescribeUserS
 /// For each user that a request names: the change to make, or the error.
 type PlannedChanges = BTreeMap<String, Result<UserChange, Failure>>;
 
-pub(super) fn alter<B: Backend>(
-    session: &Session<B>,
-    envelope: Envelope,
-    request: AlterUserScramCredentialsRequest,
-) -> Pending {
-    let known: BTreeMap<String, CredentialInfos> = session.node.users().into_iter().collect();
+pub(super) fn alter<B: Backend>(call: &Call<B>, request: AlterUserScramCredentialsRequest) -> Pending {
+    let known: BTreeMap<String, CredentialInfos> = call.node().users().into_iter().collect();
     let within_limit = check_count(request.deletions.len() + request.upsertions.len(), "credentials");
     let mut planned = PlannedChanges::new();
     for deletion in request.deletions {
@@ -104,22 +91,18 @@ pub(super) fn alter<B: Backend>(
     let altered = if changes.is_empty() {
         futures::future::ready(Ok(())).boxed()
     } else {
-        session.node.alter_users(session.identity.clone(), changes).boxed()
+        call.node().alter_users(call.identity(), changes).boxed()
     };
-    later(
-        envelope,
-        altered.map(move |altered| {
-            let result = |(user, change): (String, Result<UserChange, Failure>)| {
-                let done = change.and_then(|_| altered.clone());
-                let result = AlterUserScramCredentialsResult::default().with_user(text(user));
-                let Err(failure) = done else { return result };
-                let (code, message) = failed(failure);
-                result.with_error_code(code).with_error_message(message)
-            };
-            AlterUserScramCredentialsResponse::default()
-                .with_results(planned.into_iter().map(result).collect())
-        }),
-    )
+    call.respond_later(altered.map(move |altered| {
+        let result = |(user, change): (String, Result<UserChange, Failure>)| {
+            let done = change.and_then(|_| altered.clone());
+            let result = AlterUserScramCredentialsResult::default().with_user(text(user));
+            let Err(failure) = done else { return result };
+            let (code, message) = failed(failure);
+            result.with_error_code(code).with_error_message(message)
+        };
+        AlterUserScramCredentialsResponse::default().with_results(planned.into_iter().map(result).collect())
+    }))
 }
 
 /// Plans the change of a user. A request may change each user only once: a second change turns the first into

@@ -9,49 +9,35 @@ use kafka_protocol::messages::{
 
 use super::access::{check_group, check_member};
 use crate::{
-    api::{Pending, budgeted::before_encoding, each_once, failed, later, now, operations::on_group},
-    backend::{Backend, Client, Failure},
-    request::Envelope,
-    response::Response,
-    rights::{Rights, rejection},
-    session::Session,
+    api::{Call, Pending, budgeted::before_encoding, each_once, failed, operations::on_group},
+    backend::{Backend, Failure},
+    rights::rejection,
     vitals::membership::MemberRequest,
 };
 
-pub(super) fn heartbeat<B: Backend>(
-    session: &Session<B>,
-    rights: &Rights,
-    client: Client,
-    envelope: Envelope,
-    request: ShareGroupHeartbeatRequest,
-) -> Pending {
+pub(in crate::api) fn heartbeat<B: Backend>(call: &Call<B>, request: ShareGroupHeartbeatRequest) -> Pending {
     let mut topics = request.subscribed_topic_names.iter().flatten();
-    let (code, message) = failed(match check_member(rights, &request.group_id, &request.member_id) {
+    let (code, message) = failed(match check_member(&call.rights, &request.group_id, &request.member_id) {
         Err(failure) => failure,
-        Ok(()) if topics.any(|topic| !rights.may_topic(Operation::Describe, topic)) => {
+        Ok(()) if topics.any(|topic| !call.rights.may_topic(Operation::Describe, topic)) => {
             rejection(ResourceType::Topic)
         }
         Ok(()) => {
             let count = MemberRequest::of_epoch(request.member_epoch, false, -1)
-                .counter(&session.stats, &request.group_id);
-            let response = session.node.call_coordinator(client, request);
-            return before_encoding(session, envelope, response.inspect(|it| count(it.error_code)));
+                .counter(&call.session.stats, &request.group_id);
+            let response = call.forward(request);
+            return before_encoding(call, response.inspect(|it| count(it.error_code)));
         }
     });
-    now(Response::encode(
-        envelope,
-        &ShareGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message),
-    ))
+    call.respond(&ShareGroupHeartbeatResponse::default().with_error_code(code).with_error_message(message))
 }
 
 /// Groups that the client may not see come first in the response, with an error.
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    client: Client,
-    envelope: Envelope,
+pub(in crate::api) fn describe<B: Backend>(
+    call: &Call<B>,
     mut request: ShareGroupDescribeRequest,
 ) -> Pending {
+    let rights = call.rights.clone();
     let (wants_operations, mut rejected) = (request.include_authorized_operations, Vec::new());
     for group in each_once(std::mem::take(&mut request.group_ids), Clone::clone) {
         match check_group(&rights, Operation::Describe, &group) {
@@ -59,7 +45,7 @@ pub(super) fn describe<B: Backend>(
             Err(failure) => rejected.push(undescribed(group, failure)),
         }
     }
-    let described = session.node.call_coordinator(client, request).map(move |mut response| {
+    let described = call.forward(request).map(move |mut response| {
         for group in response.groups.iter_mut().filter(|group| group.error_code == 0) {
             let mut topics = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
             if topics.any(|topic| !rights.may_topic(Operation::Describe, &topic.topic_name)) {
@@ -71,7 +57,7 @@ pub(super) fn describe<B: Backend>(
         response.groups.splice(..0, rejected);
         response
     });
-    later(envelope, described)
+    call.respond_later(described)
 }
 
 fn undescribed(group: GroupId, failure: Failure) -> DescribedGroup {

@@ -19,51 +19,35 @@ use kafka_protocol::{
 use super::access::{check_group, confirm_partitions};
 use crate::{
     api::{
-        Pending, each_once, failed, later,
+        Call, Pending, each_once, failed,
         topic_lookup::{Named, usable_topic},
     },
     backend::{Backend, Failure, Identity, TopicInfo},
-    request::Envelope,
     rights::Rights,
-    session::Session,
 };
 
-pub(super) fn alter<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: AlterShareGroupOffsetsRequest,
-) -> Pending {
-    let (node, by) = (Arc::clone(&session.node), session.identity.clone());
-    later(
-        envelope,
-        session.between_fetches(async move {
-            let response = AlterShareGroupOffsetsResponse::default();
-            match try_alter(&*node, &rights, by, request).await.map_err(failed) {
-                Ok(topics) => response.with_responses(topics),
-                Err((code, message)) => response.with_error_code(code).with_error_message(message),
-            }
-        }),
-    )
+pub(in crate::api) fn alter<B: Backend>(call: &Call<B>, request: AlterShareGroupOffsetsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let (node, by) = (Arc::clone(&call.session.node), call.identity());
+    call.respond_later(call.session.between_fetches(async move {
+        let response = AlterShareGroupOffsetsResponse::default();
+        match try_alter(&*node, &rights, by, request).await.map_err(failed) {
+            Ok(topics) => response.with_responses(topics),
+            Err((code, message)) => response.with_error_code(code).with_error_message(message),
+        }
+    }))
 }
 
-pub(super) fn delete<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
-    request: DeleteShareGroupOffsetsRequest,
-) -> Pending {
-    let (node, by) = (Arc::clone(&session.node), session.identity.clone());
-    later(
-        envelope,
-        session.between_fetches(async move {
-            let response = DeleteShareGroupOffsetsResponse::default();
-            match try_delete(&*node, &rights, by, request).await.map_err(failed) {
-                Ok(topics) => response.with_responses(topics),
-                Err((code, message)) => response.with_error_code(code).with_error_message(message),
-            }
-        }),
-    )
+pub(in crate::api) fn delete<B: Backend>(call: &Call<B>, request: DeleteShareGroupOffsetsRequest) -> Pending {
+    let rights = call.rights.clone();
+    let (node, by) = (Arc::clone(&call.session.node), call.identity());
+    call.respond_later(call.session.between_fetches(async move {
+        let response = DeleteShareGroupOffsetsResponse::default();
+        match try_delete(&*node, &rights, by, request).await.map_err(failed) {
+            Ok(topics) => response.with_responses(topics),
+            Err((code, message)) => response.with_error_code(code).with_error_message(message),
+        }
+    }))
 }
 
 fn check_change(rights: &Rights, operation: Operation, group: &str) -> Result<(), Failure> {

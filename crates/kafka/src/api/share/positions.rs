@@ -28,15 +28,13 @@ use uuid::Uuid;
 use super::access::{check_group, confirm_partitions};
 use crate::{
     api::{
-        Pending, each_once,
+        Call, Pending, each_once,
         topic_lookup::{Named, usable_topic},
         writer::Writer,
     },
     backend::{Backend, Failure, SharePosition, TopicInfo},
-    request::Envelope,
     response::Hold,
     rights::Rights,
-    session::Session,
     share_messages::SHARE_STATE_TAG,
 };
 
@@ -59,13 +57,12 @@ struct Description {
     positions: BTreeMap<(Uuid, i32), Result<SharePosition, ResponseError>>,
 }
 
-pub(super) fn describe<B: Backend>(
-    session: &Session<B>,
-    rights: Rights,
-    envelope: Envelope,
+pub(in crate::api) fn describe<B: Backend>(
+    call: &Call<B>,
     request: DescribeShareGroupOffsetsRequest,
 ) -> Pending {
-    let node = Arc::clone(&session.node);
+    let rights = call.rights.clone();
+    let (node, envelope) = (Arc::clone(&call.session.node), call.envelope());
     async move {
         let groups = each_once(request.groups, |group| group.group_id.clone());
         let with_states = groups.len() == 1 && request.unknown_tagged_fields.contains_key(&SHARE_STATE_TAG);

@@ -21,7 +21,7 @@ use super::{
     frame::{Results, frame, rejected},
 };
 use crate::{
-    api::{Pending, fetch::MAX_WAIT, millis, now, unknown_topics::is_unknown},
+    api::{Call, Pending, fetch::MAX_WAIT, millis, now, unknown_topics::is_unknown},
     backend::{Backend, Failure, ShareFailure, ShareMember},
     budget::Held,
     clients::{RecordedTopics, Use},
@@ -56,13 +56,9 @@ fn member(rights: &Rights, group: Option<&GroupId>, id: Option<&StrBytes>) -> Re
     check_member(rights, group, id).map(|()| ShareMember { group: group.into(), id: id.into() })
 }
 
-pub(super) fn acknowledge<B: Backend>(
-    connection: &Session<B>,
-    rights: &Rights,
-    envelope: Envelope,
-    mut request: ShareAcknowledge,
-) -> Pending {
-    let (node, listener) = (Arc::clone(&connection.node), Arc::clone(&connection.listener));
+pub(in crate::api) fn acknowledge<B: Backend>(call: &Call<B>, mut request: ShareAcknowledge) -> Pending {
+    let (node, listener) = (Arc::clone(&call.session.node), Arc::clone(&call.session.listener));
+    let (rights, envelope) = (&call.rights, call.envelope());
     let epoch = request.base.share_session_epoch;
     let member = member(rights, request.base.group_id.as_ref(), request.base.member_id.as_ref());
     let session = match member.and_then(|member| node.share_sessions().resume(&member, epoch)) {
