@@ -14,8 +14,10 @@ use kafka_protocol::messages::GroupId;
 use kafka_protocol::protocol::StrBytes;
 
 use super::Coordinator;
-use crate::OffsetStore;
-use crate::shard::{Responder, Shard};
+use super::membership::within;
+use crate::consumer::Rejection;
+use crate::shard::{Entry, Responder, Shard};
+use crate::{Catalog, OffsetStore};
 
 /// The partitions whose leadership has been confirmed since a request arrived.
 pub(super) struct ConfirmedPartitions(BTreeSet<u32>);
@@ -63,6 +65,44 @@ impl<S: OffsetStore> Coordinator<S> {
         }
         // Wrapped, so that an error is not confirmed again.
         self.in_group(group_id, |shard, group| Ok(read(shard, group))).await?
+    }
+
+    /// Reads the groups of a request that describes one `kind` of group. `describe` returns `None` for a group of
+    /// another kind.
+    pub(super) async fn describe_groups<T: Send + 'static>(
+        &self,
+        ids: Vec<GroupId>,
+        kind: &'static str,
+        describe: impl Fn(&Entry, &dyn Catalog) -> Option<T> + Copy + Send + 'static,
+    ) -> Vec<(GroupId, Result<T, Rejection>)> {
+        let confirmed = self.confirm_partitions(self.partitions_of(&ids)).await;
+        let mut groups = Vec::with_capacity(ids.len());
+        for id in ids {
+            let store = self.store.clone();
+            let read = move |shard: &mut Shard, id: &StrBytes| {
+                Ok(shard.group(id).map(|entry| describe(entry, &*store)))
+            };
+            let found = if id.is_empty() {
+                Err(ResponseError::InvalidGroupId)
+            } else {
+                self.read_group(&confirmed, &id, read).await
+            };
+            // Kafka's tools print these messages, and scripts match them.
+            let not_found = |cause: &str| {
+                Rejection::new(
+                    ResponseError::GroupIdNotFound,
+                    format!("Group {} {cause}.", within(&id, 1_000)),
+                )
+            };
+            let result = match found {
+                Ok(Some(Some(described))) => Ok(described),
+                Ok(Some(None)) => Err(not_found(&format!("is not a {kind} group"))),
+                Ok(None) => Err(not_found("not found")),
+                Err(error) => Err(error.into()),
+            };
+            groups.push((id, result));
+        }
+        groups
     }
 
     /// Confirms the leadership of the group's partition, and then runs `operation`.

@@ -9,7 +9,7 @@ use kafka_protocol::messages::consumer_group_describe_response::{self as describ
 use kafka_protocol::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use kafka_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse, GroupId, TopicName,
+    ConsumerGroupHeartbeatResponse, TopicName,
 };
 use kafka_protocol::protocol::StrBytes;
 use tokio::sync::oneshot;
@@ -18,10 +18,10 @@ use super::confirmation::is_final;
 use super::membership::within;
 use super::{Client, Coordinator, GroupRequest, detached, detached_option};
 use crate::consumer::{
-    Assignor, ConsumerGroup, Heartbeat, HeartbeatReply, LEAVE_TEMPORARILY, Member, Partition, Rejection,
-    Resolution, by_topic, pattern,
+    Assignor, CONSUMER, ConsumerGroup, Heartbeat, HeartbeatReply, LEAVE_TEMPORARILY, Member, Partition,
+    Rejection, Resolution, by_topic, pattern,
 };
-use crate::shard::{HeartbeatOutcome, LiveOffset, Responder, Shard, SteeringError};
+use crate::shard::{Entry, HeartbeatOutcome, LiveOffset, Responder, Shard, SteeringError};
 use crate::{Catalog, OffsetStore};
 
 /// Says whether a client may describe a topic.
@@ -211,38 +211,18 @@ impl<S: OffsetStore> GroupRequest<S> for ConsumerGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset. For a classic group the error is `GROUP_ID_NOT_FOUND`, upon
     /// which clients use `DescribeGroups`.
     async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ConsumerGroupDescribeResponse {
-        let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
-        let mut groups = Vec::with_capacity(self.group_ids.len());
-        for id in self.group_ids {
-            let store = coordinator.store.clone();
-            let describe = move |shard: &mut Shard, id: &StrBytes| {
-                // Kafka's tools print these messages, and scripts match them.
-                let not_found = |cause| {
-                    DescribedGroup::default()
-                        .with_group_id(GroupId(id.clone()))
-                        .with_error_code(ResponseError::GroupIdNotFound.code())
-                        .with_error_message(Some(StrBytes::from_string(format!(
-                            "Group {} {cause}.",
-                            within(id, 1_000)
-                        ))))
-                };
-                Ok(match shard.group(id).map(|entry| entry.consumer.as_deref()) {
-                    Some(Some(consumer)) => describe(consumer, &*store),
-                    Some(None) => not_found("is not a consumer group"),
-                    None => not_found("not found"),
-                })
-            };
-            let result = if id.is_empty() {
-                Err(ResponseError::InvalidGroupId)
-            } else {
-                coordinator.read_group(&confirmed, &id, describe).await
-            };
-            groups.push(result.unwrap_or_else(|error| {
-                DescribedGroup::default().with_group_id(id).with_error_code(error.code())
-            }));
-        }
-        ConsumerGroupDescribeResponse::default().with_groups(groups)
+        let read = |entry: &Entry, catalog: &dyn Catalog| Some(describe(entry.consumer.as_deref()?, catalog));
+        let results = coordinator.describe_groups(self.group_ids, CONSUMER, read).await;
+        let groups =
+            results.into_iter().map(|(id, result)| result.unwrap_or_else(undescribed).with_group_id(id));
+        ConsumerGroupDescribeResponse::default().with_groups(groups.collect())
     }
+}
+
+fn undescribed(Rejection { error, message }: Rejection) -> DescribedGroup {
+    DescribedGroup::default()
+        .with_error_code(error.code())
+        .with_error_message(message.map(StrBytes::from_string))
 }
 
 fn describe(group: &ConsumerGroup, catalog: &dyn Catalog) -> DescribedGroup {
@@ -263,7 +243,6 @@ fn describe(group: &ConsumerGroup, catalog: &dyn Catalog) -> DescribedGroup {
             .with_member_type(i8::from(!member.is_classic()))
     };
     DescribedGroup::default()
-        .with_group_id(GroupId(group.id().clone()))
         .with_group_state(StrBytes::from_static_str(group.state().name()))
         .with_group_epoch(group.epoch())
         .with_assignment_epoch(group.assignment_epoch())

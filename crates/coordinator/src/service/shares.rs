@@ -14,8 +14,8 @@ use kafka_protocol::protocol::StrBytes;
 use super::confirmation::is_final;
 use super::{Client, Coordinator, GroupRequest, detached, detached_option};
 use crate::consumer::{HeartbeatReply, LEAVE, Partition, Rejection, by_topic, distinct};
-use crate::shard::{Shard, ShareOutcome};
-use crate::share::{ASSIGNOR, ShareGroup, ShareHeartbeat, ShareMember};
+use crate::shard::{Entry, Shard, ShareOutcome};
+use crate::share::{ASSIGNOR, SHARE, ShareGroup, ShareHeartbeat, ShareMember};
 use crate::{Catalog, OffsetStore};
 
 impl<S: OffsetStore> GroupRequest<S> for ShareGroupHeartbeatRequest {
@@ -117,36 +117,19 @@ fn validated(client: Client<'_>, request: &ShareGroupHeartbeatRequest) -> Result
 impl<S: OffsetStore> GroupRequest<S> for ShareGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset.
     async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> ShareGroupDescribeResponse {
-        let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
-        let mut groups = Vec::with_capacity(self.group_ids.len());
-        for id in self.group_ids {
-            let store = coordinator.store.clone();
-            let read = move |shard: &mut Shard, id: &StrBytes| {
-                Ok(shard.share_group(id).map_or_else(
-                    || missing(id, shard.group(id).is_some()),
-                    |group| described(group, &*store),
-                ))
-            };
-            let group = if id.is_empty() {
-                Err(ResponseError::InvalidGroupId)
-            } else {
-                coordinator.read_group(&confirmed, &id, read).await
-            };
-            groups.push(
-                group
-                    .unwrap_or_else(|error| DescribedGroup::default().with_error_code(error.code()))
-                    .with_group_id(id),
-            );
-        }
-        ShareGroupDescribeResponse::default().with_groups(groups)
+        let read =
+            |entry: &Entry, catalog: &dyn Catalog| Some(described(entry.share_group.as_deref()?, catalog));
+        let results = coordinator.describe_groups(self.group_ids, SHARE, read).await;
+        let groups =
+            results.into_iter().map(|(id, result)| result.unwrap_or_else(undescribed).with_group_id(id));
+        ShareGroupDescribeResponse::default().with_groups(groups.collect())
     }
 }
 
-fn missing(id: &str, is_another_kind: bool) -> DescribedGroup {
-    let cause = if is_another_kind { "is not a share group" } else { "not found" };
+fn undescribed(Rejection { error, message }: Rejection) -> DescribedGroup {
     DescribedGroup::default()
-        .with_error_code(ResponseError::GroupIdNotFound.code())
-        .with_error_message(Some(StrBytes::from_string(format!("Group {id} {cause}."))))
+        .with_error_code(error.code())
+        .with_error_message(message.map(StrBytes::from_string))
 }
 
 fn described(group: &ShareGroup, catalog: &dyn Catalog) -> DescribedGroup {

@@ -13,10 +13,10 @@ use kafka_protocol::protocol::StrBytes;
 use super::confirmation::is_final;
 use super::membership::within;
 use super::{Client, Coordinator, GroupRequest, detached};
-use crate::OffsetStore;
 use crate::consumer::{LEAVE_TEMPORARILY, Rejection};
-use crate::shard::{Shard, StreamsOutcome};
-use crate::streams::{StreamsHeartbeat, StreamsReply, Topology};
+use crate::shard::{Entry, Shard, StreamsOutcome};
+use crate::streams::{STREAMS, StreamsHeartbeat, StreamsReply, Topology};
+use crate::{Catalog, OffsetStore};
 
 /// The status of a topology description that the coordinator does not have. It never requests one.
 const NOT_STORED: i8 = 1;
@@ -107,35 +107,19 @@ fn validated(
 impl<S: OffsetStore> GroupRequest<S> for StreamsGroupDescribeRequest {
     /// The groups' `authorized_operations` are left unset.
     async fn handled_by(self, coordinator: &Coordinator<S>, _: Client<'_>) -> StreamsGroupDescribeResponse {
-        let confirmed = coordinator.confirm_partitions(coordinator.partitions_of(&self.group_ids)).await;
-        let description_status = if self.include_topology_description { NOT_STORED } else { 0 };
-        let mut groups = Vec::with_capacity(self.group_ids.len());
-        for id in self.group_ids {
-            let describe = move |shard: &mut Shard, id: &StrBytes| {
-                // Kafka's tools print these messages, and scripts match them.
-                let not_found = |cause| {
-                    let message = StrBytes::from_string(format!("Group {} {cause}.", within(id, 1_000)));
-                    DescribedGroup::default()
-                        .with_error_code(ResponseError::GroupIdNotFound.code())
-                        .with_error_message(Some(message))
-                };
-                Ok(match shard.group(id).map(|entry| entry.streams.as_deref()) {
-                    Some(Some(streams)) => {
-                        streams.describe().with_topology_description_status(description_status)
-                    }
-                    Some(None) => not_found("is not a streams group"),
-                    None => not_found("not found"),
-                })
-            };
-            let result = if id.is_empty() {
-                Err(ResponseError::InvalidGroupId)
-            } else {
-                coordinator.read_group(&confirmed, &id, describe).await
-            };
-            let group =
-                result.unwrap_or_else(|error| DescribedGroup::default().with_error_code(error.code()));
-            groups.push(group.with_group_id(id));
-        }
-        StreamsGroupDescribeResponse::default().with_groups(groups)
+        let status = if self.include_topology_description { NOT_STORED } else { 0 };
+        let read = move |entry: &Entry, _: &dyn Catalog| {
+            Some(entry.streams.as_ref()?.describe().with_topology_description_status(status))
+        };
+        let results = coordinator.describe_groups(self.group_ids, STREAMS, read).await;
+        let groups =
+            results.into_iter().map(|(id, result)| result.unwrap_or_else(undescribed).with_group_id(id));
+        StreamsGroupDescribeResponse::default().with_groups(groups.collect())
     }
+}
+
+fn undescribed(Rejection { error, message }: Rejection) -> DescribedGroup {
+    DescribedGroup::default()
+        .with_error_code(error.code())
+        .with_error_message(message.map(StrBytes::from_string))
 }
