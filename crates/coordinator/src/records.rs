@@ -172,6 +172,18 @@ impl Key {
 }
 
 impl CommittedOffset {
+    /// Creates an offset without a leader epoch. Its timestamps are set when it is committed.
+    pub(crate) fn new(topic_id: Uuid, offset: i64, metadata: StrBytes) -> Self {
+        Self {
+            offset,
+            leader_epoch: -1,
+            metadata,
+            commit_timestamp_ms: 0,
+            expire_timestamp_ms: None,
+            topic_id,
+        }
+    }
+
     /// The value's bytes, in version 3 as in Kafka 3.9, which lag monitors such as Burrow can read. That version has no
     /// field for the topic id, so the id follows the last field, where other readers ignore it.
     ///

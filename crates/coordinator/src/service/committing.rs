@@ -106,15 +106,10 @@ impl<S: OffsetStore> Coordinator<S> {
                 let rejection = if metadata.len() > self.config.offset_metadata_max_bytes {
                     Some(ResponseError::OffsetMetadataTooLarge)
                 } else {
-                    let offset = CommittedOffset {
-                        offset: partition.committed_offset,
-                        leader_epoch: partition.committed_leader_epoch,
-                        metadata: detached(&metadata),
-                        commit_timestamp_ms: 0,
-                        expire_timestamp_ms: None,
-                        topic_id,
-                    };
-                    offsets.insert((name.clone(), index), offset);
+                    let offset =
+                        CommittedOffset::new(topic_id, partition.committed_offset, detached(&metadata));
+                    let leader_epoch = partition.committed_leader_epoch;
+                    offsets.insert((name.clone(), index), CommittedOffset { leader_epoch, ..offset });
                     None
                 };
                 partitions.push((index, rejection));
@@ -164,15 +159,7 @@ impl<S: OffsetStore> Coordinator<S> {
             let committed = self.operators_offset(&topic, offset, metadata);
             ((StrBytes::from_string(topic), partition), committed)
         });
-        let commit = Commit {
-            member_id: StrBytes::new(),
-            instance_id: None,
-            generation: -1,
-            knows_group_id_not_found: true,
-            offsets: offsets.collect(),
-            retention_ms: -1,
-            is_limited: false,
-        };
+        let commit = Commit { is_limited: false, ..Commit::without_member(offsets.collect()) };
         let partition = self.partition_of(&group)?;
         self.call_shard(partition, move |shard, responder| drop(shard.commit(&group, commit, responder)))
             .await
@@ -201,14 +188,8 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     fn operators_offset(&self, topic: &str, offset: i64, metadata: String) -> CommittedOffset {
-        CommittedOffset {
-            offset,
-            leader_epoch: -1,
-            metadata: StrBytes::from_string(metadata),
-            commit_timestamp_ms: 0,
-            expire_timestamp_ms: None,
-            topic_id: self.store.topic(topic).map(|topic| topic.id).unwrap_or_default(),
-        }
+        let topic_id = self.store.topic(topic).map(|topic| topic.id).unwrap_or_default();
+        CommittedOffset::new(topic_id, offset, StrBytes::from_string(metadata))
     }
 
     async fn fetch_groups(

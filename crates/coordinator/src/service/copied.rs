@@ -21,16 +21,11 @@ impl<S: OffsetStore> Coordinator<S> {
         is_last: bool,
     ) -> Result<(), ResponseError> {
         let (group, topics) = (StrBytes::from_string(group), self.topics());
+        let leader_epoch = if is_last { COPIED_AT_PROMOTION } else { COPIED_EARLIER };
         let copy = |(topic, partition, offset, metadata): (String, i32, i64, String)| {
-            let committed = CommittedOffset {
-                offset,
-                leader_epoch: if is_last { COPIED_AT_PROMOTION } else { COPIED_EARLIER },
-                metadata: StrBytes::from_string(metadata),
-                commit_timestamp_ms: 0,
-                expire_timestamp_ms: None,
-                topic_id: topics(&topic).ok_or(ResponseError::UnknownTopicOrPartition)?,
-            };
-            Ok(((StrBytes::from_string(topic), partition), committed))
+            let topic_id = topics(&topic).ok_or(ResponseError::UnknownTopicOrPartition)?;
+            let committed = CommittedOffset::new(topic_id, offset, StrBytes::from_string(metadata));
+            Ok(((StrBytes::from_string(topic), partition), CommittedOffset { leader_epoch, ..committed }))
         };
         let offsets = offsets.into_iter().map(copy).collect::<Result<_, ResponseError>>()?;
         let partition = self.partition_of(&group)?;

@@ -62,16 +62,7 @@ impl Shard {
             let old = |(topic, partition): &TopicPartition| entry.offsets.get(topic, *partition);
             offsets.retain(|(at, new)| old(at).is_none_or(|old| replaces(new, old, now_ms)));
         }
-        let commit = Commit {
-            member_id: StrBytes::new(),
-            instance_id: None,
-            generation: -1,
-            knows_group_id_not_found: true,
-            offsets,
-            retention_ms: -1,
-            is_limited: true,
-        };
-        self.commit(group, commit, responder);
+        self.commit(group, Commit::without_member(offsets), responder);
     }
 
     fn check_not_begun(&self, group: &StrBytes, topics: Topics<'_>) -> Result<(), ResponseError> {

@@ -32,6 +32,21 @@ pub struct Commit {
     pub is_limited: bool,
 }
 
+impl Commit {
+    /// Creates the commit of a client that is not a member, with the default retention.
+    pub fn without_member(offsets: Vec<(TopicPartition, CommittedOffset)>) -> Self {
+        Self {
+            member_id: StrBytes::new(),
+            instance_id: None,
+            generation: -1,
+            knows_group_id_not_found: true,
+            offsets,
+            retention_ms: -1,
+            is_limited: true,
+        }
+    }
+}
+
 /// Every record of an offset has the group's id. Ids up to this length count as ordinary.
 const ORDINARY_ID_BYTES: usize = 255;
 /// The most bytes that the rest of a longer id may take in all records of its group. A commit, a deletion or a

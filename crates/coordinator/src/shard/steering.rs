@@ -139,15 +139,8 @@ impl Shard {
                 return Err(SteeringError::OffsetMoved(topic, partition));
             }
             partitions.insert((topic_id, partition));
-            let committed = CommittedOffset {
-                offset,
-                leader_epoch: -1,
-                metadata: StrBytes::new(),
-                commit_timestamp_ms: now.unix_ms,
-                expire_timestamp_ms: None,
-                topic_id,
-            };
-            changes.push((at, Some(committed)));
+            let committed = CommittedOffset::new(topic_id, offset, StrBytes::new());
+            changes.push((at, Some(CommittedOffset { commit_timestamp_ms: now.unix_ms, ..committed })));
         }
         if !changes.is_empty() {
             self.with_consumer(group, |consumer, env, _| consumer.reposition(&partitions, env));
