@@ -242,18 +242,13 @@ impl<S: OffsetStore> Coordinator<S> {
         let partitions =
             topics.iter().flat_map(|(topic, ps)| ps.iter().map(move |p| (topic.clone(), *p))).collect();
         let (stored, is_stored) = oneshot::channel();
-        let subscribed = match self
-            .in_confirmed_group(&request.group_id, move |shard, group| {
-                shard.delete_offsets(group, partitions, stored)
-            })
-            .await
-        {
+        let delete =
+            move |shard: &mut Shard, group: &StrBytes| shard.delete_offsets(group, partitions, stored);
+        let result = self.in_confirmed_group(&request.group_id, delete).await;
+        let subscribed = match once_stored(result, is_stored).await {
             Ok(subscribed) => subscribed,
             Err(error) => return OffsetDeleteResponse::default().with_error_code(error.code()),
         };
-        if let Err(error) = is_stored.await.unwrap_or(Err(ResponseError::NotCoordinator)) {
-            return OffsetDeleteResponse::default().with_error_code(error.code());
-        }
         let results = topics.into_iter().map(|(topic, partitions)| {
             let rejection = subscribed.contains(&topic).then_some(ResponseError::GroupSubscribedToTopic);
             let response = |p| {

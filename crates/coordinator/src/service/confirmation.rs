@@ -115,6 +115,15 @@ impl<S: OffsetStore> Coordinator<S> {
         self.read_group(&confirmed, group_id, operation).await
     }
 
+    /// Like [`Self::call_shard`], and confirms every response.
+    pub(super) async fn call_confirmed<T: Send + 'static>(
+        &self,
+        partition: u32,
+        operation: impl FnOnce(&mut Shard, Responder<T>) + Send + 'static,
+    ) -> Result<T, ResponseError> {
+        self.call_and_confirm(partition, |_| true, operation).await
+    }
+
     /// Like [`Self::call_shard`], and also confirms the responses that `needs_confirmation` selects.
     pub(super) async fn call_and_confirm<T: Send + 'static>(
         &self,

@@ -23,20 +23,7 @@ const MAX_NAME: usize = 249;
 impl<S: OffsetStore> GroupRequest<S> for JoinGroupRequest {
     /// Responds when the rebalance that the request belongs to has gathered its members.
     async fn handled_by(self, coordinator: &Coordinator<S>, client: Client<'_>) -> JoinGroupResponse {
-        let reply = match coordinator.check_join(&self) {
-            Err(error) => Err(error),
-            Ok(partition) => {
-                let group = detached(&self.group_id);
-                let join = coordinator.join_input(client, &self);
-                coordinator
-                    .call_and_confirm(
-                        partition,
-                        |_| true,
-                        move |shard, responder| shard.join(&group, join, responder),
-                    )
-                    .await
-            }
-        };
+        let reply = coordinator.join(client, &self).await;
         let reply = reply.unwrap_or_else(|error| Err(JoinRejected { error, member_id: self.member_id }));
         join_response(client.api_version, reply)
     }
@@ -104,6 +91,12 @@ impl<S: OffsetStore> GroupRequest<S> for LeaveGroupRequest {
 }
 
 impl<S: OffsetStore> Coordinator<S> {
+    async fn join(&self, client: Client<'_>, request: &JoinGroupRequest) -> Result<JoinReply, ResponseError> {
+        let partition = self.check_join(request)?;
+        let (group, join) = (detached(&request.group_id), self.join_input(client, request));
+        self.call_confirmed(partition, move |shard, responder| shard.join(&group, join, responder)).await
+    }
+
     fn check_join(&self, request: &JoinGroupRequest) -> Result<u32, ResponseError> {
         if request.group_id.is_empty() {
             return Err(ResponseError::InvalidGroupId);
@@ -164,11 +157,9 @@ impl<S: OffsetStore> Coordinator<S> {
     ) -> Result<Vec<Result<(), ResponseError>>, ResponseError> {
         let (partition, group) = (self.partition_of(group_id)?, detached(group_id));
         let leave = if is_poll_timeout { Shard::leave_after_poll_timeout } else { Shard::leave };
-        self.call_and_confirm(
-            partition,
-            |_| true,
-            move |shard, responder| drop(responder.send(leave(shard, &group, &leaving))),
-        )
+        self.call_confirmed(partition, move |shard, responder| {
+            let _ = responder.send(leave(shard, &group, &leaving));
+        })
         .await
     }
 
@@ -195,12 +186,7 @@ impl<S: OffsetStore> Coordinator<S> {
                 .map(|a| (detached(&a.member_id), detached_bytes(&a.assignment)))
                 .collect(),
         };
-        self.call_and_confirm(
-            partition,
-            |_| true,
-            move |shard, responder| shard.sync(&group, sync, responder),
-        )
-        .await
+        self.call_confirmed(partition, move |shard, responder| shard.sync(&group, sync, responder)).await
     }
 }
 

@@ -173,14 +173,10 @@ impl<S: OffsetStore> Coordinator<S> {
         partitions: Vec<Partition>,
     ) -> Result<(), ResponseError> {
         let Runner { group, partition, .. } = self.runner(group)?;
-        self.call_and_confirm(
-            partition,
-            |()| true,
-            move |shard, responder| {
-                let result = shard.adopt_share_partitions(&group, partitions);
-                shard.respond_with(&group, result, responder);
-            },
-        )
+        self.call_confirmed(partition, move |shard, responder| {
+            let result = shard.adopt_share_partitions(&group, partitions);
+            shard.respond_with(&group, result, responder);
+        })
         .await
     }
 
