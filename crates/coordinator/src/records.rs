@@ -10,6 +10,7 @@ use bytes::Bytes;
 use kafka_protocol::protocol::StrBytes;
 use uuid::Uuid;
 
+use super::consumer::named_partitions;
 use super::consumer::records::ConsumerKey;
 use super::share::records::ShareKey;
 use super::wire::{Reader, WireError, Writer};
@@ -287,11 +288,7 @@ impl GroupMetadata {
         let protocol = reader.nullable_string("protocol")?;
         let leader = reader.nullable_string("leader")?;
         let state_timestamp_ms = if version >= 2 { reader.i64("currentStateTimestamp")? } else { -1 };
-        let count = reader.count("members")?;
-        let mut members = Vec::new();
-        for _ in 0..count {
-            members.push(MemberMetadata::decode(&mut reader, version)?);
-        }
+        let members = reader.array("members", |reader| MemberMetadata::decode(reader, version))?;
         reader.skip_tags("GroupMetadataValue")?;
         Ok(Self { protocol_type, generation, protocol, leader, state_timestamp_ms, members })
     }
@@ -326,12 +323,7 @@ impl MemberMetadata {
 pub fn subscribed_topics(subscription: &Bytes) -> Option<Vec<StrBytes>> {
     let mut reader = Reader::new(subscription.clone());
     reader.i16("version").ok()?;
-    let count = reader.count("topics").ok()?;
-    let mut topics = Vec::new();
-    for _ in 0..count {
-        topics.push(reader.string("topic").ok()?);
-    }
-    Some(topics)
+    reader.array("topics", |reader| reader.string("topic")).ok()
 }
 
 /// Returns the partitions of a `consumer` assignment. Every version of the format begins with a version number and
@@ -339,14 +331,8 @@ pub fn subscribed_topics(subscription: &Bytes) -> Option<Vec<StrBytes>> {
 pub fn assigned_partitions(assignment: &Bytes) -> Option<Vec<(StrBytes, i32)>> {
     let mut reader = Reader::new(assignment.clone());
     reader.i16("version").ok()?;
-    let mut assigned = Vec::new();
-    for _ in 0..reader.count("topics").ok()? {
-        let topic = reader.string("topic").ok()?;
-        for _ in 0..reader.count("partitions").ok()? {
-            assigned.push((topic.clone(), reader.i32("partition").ok()?));
-        }
-    }
-    Some(assigned)
+    let topics = named_partitions(&mut reader).ok()?.into_iter();
+    Some(topics.flat_map(|(topic, all)| all.into_iter().map(move |index| (topic.clone(), index))).collect())
 }
 
 #[cfg(test)]

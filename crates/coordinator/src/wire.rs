@@ -51,39 +51,30 @@ impl Reader {
         self.compact = compact;
     }
 
-    fn need(&self, length: usize, field: &'static str) -> Result<(), WireError> {
-        if self.bytes.remaining() < length { Err(WireError::Truncated(field)) } else { Ok(()) }
-    }
-
     /// An 8-bit integer.
     pub fn i8(&mut self, field: &'static str) -> Result<i8, WireError> {
-        self.need(1, field)?;
-        Ok(self.bytes.get_i8())
+        self.bytes.try_get_i8().map_err(|_| WireError::Truncated(field))
     }
 
     /// A 16-bit integer.
     pub fn i16(&mut self, field: &'static str) -> Result<i16, WireError> {
-        self.need(2, field)?;
-        Ok(self.bytes.get_i16())
+        self.bytes.try_get_i16().map_err(|_| WireError::Truncated(field))
     }
 
     /// A 32-bit integer.
     pub fn i32(&mut self, field: &'static str) -> Result<i32, WireError> {
-        self.need(4, field)?;
-        Ok(self.bytes.get_i32())
+        self.bytes.try_get_i32().map_err(|_| WireError::Truncated(field))
     }
 
     /// A 64-bit integer.
     pub fn i64(&mut self, field: &'static str) -> Result<i64, WireError> {
-        self.need(8, field)?;
-        Ok(self.bytes.get_i64())
+        self.bytes.try_get_i64().map_err(|_| WireError::Truncated(field))
     }
 
     fn varint(&mut self, field: &'static str) -> Result<u32, WireError> {
         let mut value = 0u32;
         for shift in [0, 7, 14, 21, 28] {
-            self.need(1, field)?;
-            let byte = self.bytes.get_u8();
+            let byte = self.i8(field)?.cast_unsigned();
             value |= u32::from(byte & 0x7f) << shift;
             if byte & 0x80 == 0 {
                 return Ok(value);
@@ -109,8 +100,11 @@ impl Reader {
     }
 
     fn take(&mut self, length: usize, field: &'static str) -> Result<Bytes, WireError> {
-        self.need(length, field)?;
-        Ok(self.bytes.split_to(length))
+        if self.bytes.len() < length {
+            Err(WireError::Truncated(field))
+        } else {
+            Ok(self.bytes.split_to(length))
+        }
     }
 
     /// A string that may be null.
@@ -138,8 +132,7 @@ impl Reader {
 
     /// A UUID.
     pub fn uuid(&mut self, field: &'static str) -> Result<Uuid, WireError> {
-        self.need(16, field)?;
-        Ok(Uuid::from_u128(self.bytes.get_u128()))
+        self.bytes.try_get_u128().map(Uuid::from_u128).map_err(|_| WireError::Truncated(field))
     }
 
     /// An array whose elements `element` reads.

@@ -12,7 +12,7 @@ pub const CONSUMER: &str = "consumer";
 const NEWEST_VERSION: i16 = 3;
 
 /// Partitions by topic name.
-pub(super) type NamedPartitions = Vec<(StrBytes, Vec<i32>)>;
+pub(crate) type NamedPartitions = Vec<(StrBytes, Vec<i32>)>;
 
 /// `ConsumerProtocolSubscription`.
 pub(super) struct ClassicSubscription {
@@ -46,7 +46,7 @@ pub(super) fn decode_assignment(bytes: &Bytes) -> Result<(NamedPartitions, bool)
     Ok((partitions, reader.nullable_bytes("userData")?.is_some_and(|data| !data.is_empty())))
 }
 
-fn named_partitions(reader: &mut Reader) -> Result<NamedPartitions, WireError> {
+pub(crate) fn named_partitions(reader: &mut Reader) -> Result<NamedPartitions, WireError> {
     reader.array("topics", |reader| {
         Ok((reader.string("topic")?, reader.array("partitions", |reader| reader.i32("partition"))?))
     })

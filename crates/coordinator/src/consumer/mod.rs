@@ -38,6 +38,7 @@ pub(crate) use assignment::hash as topics_hash;
 pub use assignors::Assignor;
 pub(crate) use delivery::Delivery;
 pub use embedded::CONSUMER;
+pub(crate) use embedded::named_partitions;
 pub use fences::{Fetcher, SteeringObstacle};
 pub use heartbeat::{Heartbeat, HeartbeatReply, LEAVE, LEAVE_TEMPORARILY, Rejection};
 pub use member::{ClassicMetadata, Member, MemberState, Profile, Subscription};

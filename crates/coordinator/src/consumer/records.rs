@@ -95,6 +95,12 @@ pub(crate) fn value() -> Writer {
     writer
 }
 
+/// Ends a value that has no tagged fields.
+pub(crate) fn finish(mut writer: Writer) -> Bytes {
+    writer.tags(&[]);
+    writer.finish()
+}
+
 pub(crate) fn nested(bytes: Bytes) -> Reader {
     let mut reader = Reader::new(bytes);
     reader.set_compact(true);
@@ -132,30 +138,47 @@ pub(crate) fn write_partitions<'a>(
     writer.count(topics.len(), "topicPartitions")?;
     for (topic, partitions) in topics {
         writer.raw(topic.as_bytes());
-        writer.i32s(&partitions, "partitions")?;
-        let Some(epochs) = epochs else {
-            writer.tags(&[]);
-            continue;
-        };
-        let epochs: Vec<i32> =
-            epochs.range((topic, i32::MIN)..=(topic, i32::MAX)).map(|(_, epoch)| *epoch).collect();
-        let mut field = compact();
-        field.i32s(&epochs, "assignmentEpochs")?;
-        writer.tags(&[(0, &field.finish())]);
+        let epochs = epochs
+            .map(|all| all.range((topic, i32::MIN)..=(topic, i32::MAX)).map(|(_, epoch)| *epoch).collect());
+        write_indexes(writer, &partitions, epochs)?;
     }
     Ok(())
 }
 
+/// Ends the struct of a topic or a subtopology with its partitions, and with their assignment epochs if there are any.
+pub(crate) fn write_indexes(
+    writer: &mut Writer,
+    partitions: &[i32],
+    epochs: Option<Vec<i32>>,
+) -> Result<(), WireError> {
+    writer.i32s(partitions, "partitions")?;
+    let Some(epochs) = epochs else {
+        writer.tags(&[]);
+        return Ok(());
+    };
+    let mut field = compact();
+    field.i32s(&epochs, "assignmentEpochs")?;
+    writer.tags(&[(0, &field.finish())]);
+    Ok(())
+}
+
+/// Reads what [`write_indexes`] wrote: each partition with its assignment epoch, or with `epoch` where none is stored.
+pub(crate) fn read_indexes(reader: &mut Reader, epoch: i32) -> Result<Vec<(i32, i32)>, WireError> {
+    let integers = |reader: &mut Reader, field| reader.array(field, |reader| reader.i32(field));
+    let partitions = integers(reader, "partitions")?;
+    let epochs = reader.tagged(Some(0), "assignmentEpochs")?;
+    let epochs = epochs.and_then(|bytes| integers(&mut nested(bytes), "assignmentEpochs").ok());
+    Ok(partitions.into_iter().zip(epochs.into_iter().flatten().chain(std::iter::repeat(epoch))).collect())
+}
+
 /// Reads partitions with their assignment epochs; `epoch` where none is stored.
 fn read_partitions(reader: &mut Reader, epoch: i32) -> Result<BTreeMap<Partition, i32>, WireError> {
-    let integers = |reader: &mut Reader, field| reader.array(field, |reader| reader.i32(field));
     let mut all = BTreeMap::new();
     for _ in 0..reader.count("topicPartitions")? {
-        let (topic, partitions) = (reader.uuid("topicId")?, integers(reader, "partitions")?);
-        let epochs = reader.tagged(Some(0), "assignmentEpochs")?;
-        let epochs = epochs.and_then(|bytes| integers(&mut nested(bytes), "assignmentEpochs").ok());
-        let epochs = epochs.into_iter().flatten().chain(std::iter::repeat(epoch));
-        all.extend(partitions.into_iter().map(|partition| (topic, partition)).zip(epochs));
+        let topic = reader.uuid("topicId")?;
+        all.extend(
+            read_indexes(reader, epoch)?.into_iter().map(|(partition, since)| ((topic, partition), since)),
+        );
     }
     Ok(all)
 }
@@ -240,8 +263,7 @@ pub(super) fn encode_profile(profile: &Profile) -> Result<Bytes, RecordError> {
     write_milliseconds(&mut writer, profile.rebalance_timeout_ms);
     writer.nullable_string(profile.assignor.map(Assignor::name), "serverAssignor")?;
     let Some(classic) = &profile.classic else {
-        writer.tags(&[]);
-        return Ok(writer.finish());
+        return Ok(finish(writer));
     };
     // A nullable struct begins with a byte that says whether it is present.
     let mut field = compact();
@@ -253,8 +275,7 @@ pub(super) fn encode_profile(profile: &Profile) -> Result<Bytes, RecordError> {
         field.bytes(&protocol.metadata, "metadata")?;
         field.tags(&[]);
     }
-    field.tags(&[]);
-    writer.tags(&[(0, &field.finish())]);
+    writer.tags(&[(0, &finish(field))]);
     Ok(writer.finish())
 }
 
@@ -291,8 +312,7 @@ fn read_classic(bytes: Bytes) -> Result<Option<ClassicMetadata>, WireError> {
 pub(super) fn encode_target(target: &BTreeSet<Partition>) -> Result<Bytes, RecordError> {
     let mut writer = value();
     write_partitions(&mut writer, target, None)?;
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 pub(super) fn decode_target(bytes: &Bytes) -> Result<BTreeSet<Partition>, RecordError> {
@@ -307,8 +327,7 @@ pub(super) fn encode_assignment(member: &Member) -> Result<Bytes, RecordError> {
     for partitions in [&member.assigned, &member.revoking] {
         write_partitions(&mut writer, partitions.keys(), Some(partitions))?;
     }
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 /// Reads a member's epochs, state and partitions into `member`.
@@ -331,8 +350,7 @@ pub(super) fn encode_resolution(resolution: &Resolution) -> Result<Bytes, Record
     writer.strings(&resolution.topics, "topics")?;
     writer.i64(resolution.version as i64);
     writer.i64(resolution.resolved_at_ms);
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 pub(super) fn decode_resolution(bytes: &Bytes) -> Result<Resolution, RecordError> {

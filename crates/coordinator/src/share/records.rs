@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::partitions::StatePartitions;
 use super::{ShareMember, ShareProfile};
 use crate::Catalog;
-use crate::consumer::records::{open, read_set, value, write_partitions};
+use crate::consumer::records::{finish, open, read_set, value, write_partitions};
 use crate::consumer::{by_topic, distinct};
 use crate::records::RecordError;
 use crate::wire::{Reader, WireError, Writer};
@@ -54,11 +54,6 @@ impl ShareKey {
             _ => return Err(RecordError::UnknownKey(version)),
         })
     }
-}
-
-fn finish(mut writer: Writer) -> Bytes {
-    writer.tags(&[]);
-    writer.finish()
 }
 
 pub(super) fn encode_epoch(epoch: i32) -> Bytes {

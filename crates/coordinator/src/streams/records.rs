@@ -9,7 +9,9 @@ use kafka_protocol::protocol::StrBytes;
 use super::assignment::AssignorSettings;
 use super::{Role, StreamsMember, StreamsProfile, Task, Topology};
 use crate::consumer::MemberState;
-use crate::consumer::records::{compact, milliseconds, nested, open, value, write_milliseconds};
+use crate::consumer::records::{
+    compact, finish, milliseconds, nested, open, read_indexes, value, write_indexes, write_milliseconds,
+};
 use crate::records::RecordError;
 use crate::wire::{Reader, WireError, Writer};
 
@@ -126,8 +128,7 @@ pub(super) fn encode_profile(profile: &StreamsProfile) -> Result<Bytes, RecordEr
         writer.tags(&[]);
     }
     write_pairs(&mut writer, profile.tags.iter().map(|(key, value)| (key.as_str(), value.as_str())))?;
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 pub(super) fn decode_profile(bytes: &Bytes) -> Result<StreamsProfile, RecordError> {
@@ -163,17 +164,9 @@ fn write_tasks<'a>(
         writer.count(subtopologies.len(), "tasks")?;
         for (id, partitions) in subtopologies {
             writer.string(&id, "subtopologyId")?;
-            writer.i32s(&partitions, "partitions")?;
-            let Some(epochs) = epochs.as_mut().filter(|_| role == Role::Active) else {
-                writer.tags(&[]);
-                continue;
-            };
-            let mut field = compact();
-            field.i32s(
-                &epochs.by_ref().take(partitions.len()).copied().collect::<Vec<_>>(),
-                "assignmentEpochs",
-            )?;
-            writer.tags(&[(0, &field.finish())]);
+            let epochs = epochs.as_mut().filter(|_| role == Role::Active);
+            let epochs = epochs.map(|all| all.by_ref().take(partitions.len()).copied().collect());
+            write_indexes(writer, &partitions, epochs)?;
         }
     }
     writer.count(0, "warmupTasks")
@@ -185,17 +178,13 @@ fn read_tasks(
     topology: &Topology,
     epoch: i32,
 ) -> Result<BTreeMap<Task, i32>, WireError> {
-    let integers = |reader: &mut Reader, field| reader.array(field, |reader| reader.i32(field));
     let mut all = BTreeMap::new();
     for role in [Role::Active, Role::Standby, Role::Standby] {
         for _ in 0..reader.count("tasks")? {
-            let (id, partitions) = (reader.string("subtopologyId")?, integers(reader, "partitions")?);
-            let epochs = reader.tagged(Some(0), "assignmentEpochs")?;
-            let epochs = epochs.and_then(|bytes| integers(&mut nested(bytes), "assignmentEpochs").ok());
-            let epochs = epochs.into_iter().flatten().chain(std::iter::repeat(epoch));
+            let (id, partitions) = (reader.string("subtopologyId")?, read_indexes(reader, epoch)?);
             let Some(at) = topology.position(&id) else { continue };
             all.extend(
-                partitions.into_iter().map(|partition| Task { role, id: (at, partition) }).zip(epochs),
+                partitions.into_iter().map(|(partition, since)| (Task { role, id: (at, partition) }, since)),
             );
         }
     }
@@ -205,8 +194,7 @@ fn read_tasks(
 pub(super) fn encode_target(member: &StreamsMember, topology: &Topology) -> Result<Bytes, RecordError> {
     let mut writer = value();
     write_tasks(&mut writer, topology, &member.target.iter(), None)?;
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 pub(super) fn decode_target(bytes: &Bytes, topology: &Topology) -> Result<BTreeSet<Task>, RecordError> {
@@ -222,8 +210,7 @@ pub(super) fn encode_assignment(member: &StreamsMember, topology: &Topology) -> 
     for tasks in [&member.assigned, &member.revoking] {
         write_tasks(&mut writer, topology, &tasks.keys(), Some(tasks))?;
     }
-    writer.tags(&[]);
-    Ok(writer.finish())
+    Ok(finish(writer))
 }
 
 pub(super) fn decode_assignment(
