@@ -4,8 +4,9 @@ use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::fences::PositionSource;
-use super::member::{distinct, find_member};
+use super::member::distinct;
 use super::{Assignor, ConsumerGroup, Environment, Member, Partition, Profile, Resolution};
+use crate::group::find_member;
 
 /// The epoch with which a member leaves.
 pub const LEAVE: i32 = -1;

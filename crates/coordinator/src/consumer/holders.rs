@@ -5,11 +5,12 @@ use std::collections::{BTreeSet, HashMap};
 use kafka_protocol::protocol::StrBytes;
 
 use super::fences::Fences;
-use super::{ConsumerGroup, Holders, Partition, Paused, Step, release};
+use super::{ConsumerGroup, Holders, Partition, Paused, Step};
+use crate::group::count_down;
 
 /// The parts of a group that a member's step changes.
 struct Readers<'a> {
-    holders: &'a mut HashMap<Partition, u32>,
+    holders: &'a mut HashMap<Partition, usize>,
     paused: &'a Paused,
     repositioned: &'a mut BTreeSet<Partition>,
     fences: &'a mut Fences,
@@ -41,7 +42,7 @@ impl Holders<Partition> for Readers<'_> {
     }
 
     fn release(&mut self, partition: &Partition) {
-        release(self.holders, std::iter::once(partition));
+        count_down(self.holders, partition);
     }
 }
 

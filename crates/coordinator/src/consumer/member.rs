@@ -1,8 +1,7 @@
 //! A member of a consumer group.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
-use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
 
 use super::delivery::Delivery;
@@ -139,21 +138,6 @@ impl<T: Ord, P> Member<T, P> {
     pub(crate) fn deadline(&self) -> u64 {
         self.rebalance_deadline.map_or(self.session_deadline, |at| at.min(self.session_deadline))
     }
-}
-
-/// Returns the member that a request names. `static_ids` has the member id of each instance id.
-pub(crate) fn find_member<'a, M>(
-    members: &'a BTreeMap<StrBytes, M>,
-    static_ids: &HashMap<StrBytes, StrBytes>,
-    id: &StrBytes,
-    instance_id: Option<&StrBytes>,
-) -> Result<&'a M, ResponseError> {
-    if let Some(instance_id) = instance_id
-        && static_ids.get(instance_id).ok_or(ResponseError::UnknownMemberId)? != id
-    {
-        return Err(ResponseError::FencedInstanceId);
-    }
-    members.get(id).ok_or(ResponseError::UnknownMemberId)
 }
 
 /// Sorts topic names and drops repetitions.

@@ -41,8 +41,8 @@ pub use embedded::CONSUMER;
 pub(crate) use embedded::named_partitions;
 pub use fences::{Fetcher, SteeringObstacle};
 pub use heartbeat::{Heartbeat, HeartbeatReply, LEAVE, LEAVE_TEMPORARILY, Rejection};
+pub(crate) use member::distinct;
 pub use member::{ClassicMetadata, Member, MemberState, Profile, Subscription};
-pub(crate) use member::{distinct, find_member};
 pub use offsets::Committer;
 pub(crate) use reconciliation::{Holders, Step};
 pub use steering::Paused;
@@ -51,7 +51,7 @@ pub use storage::{RecordChanges, StoredRecords};
 use self::assignment::ResolvedRegex;
 use self::fences::Fences;
 use self::storage::Outdated;
-use crate::group::{GroupLimits, Now};
+use crate::group::{GroupLimits, Now, count_down};
 use crate::incidents::{Eviction, EvictionCause};
 use crate::{Catalog, GroupSettings, KnownTopic};
 
@@ -116,7 +116,7 @@ pub struct ConsumerGroup {
     protocol_support: HashMap<StrBytes, usize>,
     profile_bytes: usize,
     /// How many members hold each partition. More than one only if a classic group had assigned it twice.
-    holders: HashMap<Partition, u32>,
+    holders: HashMap<Partition, usize>,
     /// The subscribed topics that exist.
     topics: BTreeMap<StrBytes, KnownTopic>,
     /// The approximate size of `topics` and of the target assignment.
@@ -306,15 +306,10 @@ impl ConsumerGroup {
         if let Some(classic) = &member.profile.classic {
             self.classic_members -= 1;
             for protocol in &classic.protocols {
-                if let Some(count) = self.protocol_support.get_mut(&protocol.name) {
-                    *count -= 1;
-                    if *count == 0 {
-                        self.protocol_support.remove(&protocol.name);
-                    }
-                }
+                count_down(&mut self.protocol_support, &protocol.name);
             }
         }
-        release(&mut self.holders, member.held());
+        member.held().for_each(|partition| count_down(&mut self.holders, partition));
         self.profile_bytes -= self.bytes_of(&member.id, &member.profile);
         self.outdated.members.insert(member.id.clone());
         Some(member)
@@ -323,15 +318,6 @@ impl ConsumerGroup {
     /// Returns the approximate size of a member without its partitions. The keys of its three records contain both ids.
     fn bytes_of(&self, id: &StrBytes, profile: &Profile) -> usize {
         3 * (self.id.len() + id.len()) + profile.bytes()
-    }
-}
-
-fn release<'a>(holders: &mut HashMap<Partition, u32>, partitions: impl Iterator<Item = &'a Partition>) {
-    for partition in partitions {
-        match holders.get_mut(partition) {
-            Some(count) if *count > 1 => *count -= 1,
-            _ => drop(holders.remove(partition)),
-        }
     }
 }
 

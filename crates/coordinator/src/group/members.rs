@@ -5,6 +5,7 @@
 //! [`super::Group`]'s part.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::Hash;
 
 use bytes::Bytes;
 use kafka_protocol::ResponseError;
@@ -253,11 +254,8 @@ impl Members {
         for name in names {
             if add {
                 *self.protocol_support.entry(name.clone()).or_default() += 1;
-            } else if let Some(count) = self.protocol_support.get_mut(name) {
-                *count = count.saturating_sub(1);
-                if *count == 0 {
-                    self.protocol_support.remove(name);
-                }
+            } else {
+                count_down(&mut self.protocol_support, name);
             }
         }
     }
@@ -329,13 +327,29 @@ impl Members {
     /// # Errors
     /// `UNKNOWN_MEMBER_ID`, or `FENCED_INSTANCE_ID` when another member holds the instance id.
     pub fn validate(&self, id: &StrBytes, instance_id: Option<&StrBytes>) -> Result<(), ResponseError> {
-        if let Some(instance_id) = instance_id {
-            match self.static_member(instance_id) {
-                None => return Err(ResponseError::UnknownMemberId),
-                Some(holder) if holder != id => return Err(ResponseError::FencedInstanceId),
-                Some(_) => {}
-            }
-        }
-        if self.contains(id) { Ok(()) } else { Err(ResponseError::UnknownMemberId) }
+        find_member(&self.by_id, &self.static_ids, id, instance_id).map(drop)
+    }
+}
+
+/// Returns the member that a request names. `static_ids` has the member id of each instance id.
+pub(crate) fn find_member<'a, M>(
+    members: &'a BTreeMap<StrBytes, M>,
+    static_ids: &HashMap<StrBytes, StrBytes>,
+    id: &StrBytes,
+    instance_id: Option<&StrBytes>,
+) -> Result<&'a M, ResponseError> {
+    if let Some(instance_id) = instance_id
+        && static_ids.get(instance_id).ok_or(ResponseError::UnknownMemberId)? != id
+    {
+        return Err(ResponseError::FencedInstanceId);
+    }
+    members.get(id).ok_or(ResponseError::UnknownMemberId)
+}
+
+/// Counts one occurrence of `key` less, and removes the key with its last one.
+pub(crate) fn count_down<K: Eq + Hash>(counts: &mut HashMap<K, usize>, key: &K) {
+    match counts.get_mut(key) {
+        Some(count) if *count > 1 => *count -= 1,
+        _ => drop(counts.remove(key)),
     }
 }

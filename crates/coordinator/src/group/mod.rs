@@ -21,6 +21,7 @@ use kafka_protocol::protocol::StrBytes;
 
 pub use join::Join;
 pub use members::{Member, Members, Protocol, size_of_protocols};
+pub(crate) use members::{count_down, find_member};
 pub use session::{Leave, LeaveResults, Sync};
 
 use super::incidents::Eviction;

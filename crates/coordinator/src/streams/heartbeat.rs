@@ -11,7 +11,8 @@ use super::{
     Role, StreamsGroup, StreamsKey, StreamsMember, StreamsProfile, StreamsReply, TASK_BYTES, Task, Topology,
 };
 use crate::StreamsSettings;
-use crate::consumer::{Environment, LEAVE, MemberState, Rejection, find_member};
+use crate::consumer::{Environment, LEAVE, MemberState, Rejection};
+use crate::group::find_member;
 use crate::wire::detached;
 
 /// A heartbeat that is valid by itself.

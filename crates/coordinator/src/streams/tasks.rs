@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 use kafka_protocol::protocol::StrBytes;
 
 use crate::consumer::Holders;
+use crate::group::count_down;
 
 /// The position of a subtopology in its [`Topology`](super::Topology), and a partition of its input topics.
 pub type TaskId = (usize, i32);
@@ -34,7 +35,7 @@ pub(super) struct TaskHolders {
     active: HashSet<TaskId>,
     /// How often each process holds a task. The threads of a process share its state directory. More than once only
     /// while a member changes the task's role, or if it has changed its process id.
-    by_process: HashMap<(StrBytes, TaskId), u32>,
+    by_process: HashMap<(StrBytes, TaskId), usize>,
 }
 
 impl TaskHolders {
@@ -53,11 +54,7 @@ impl TaskHolders {
         if task.role == Role::Active {
             self.active.remove(&task.id);
         }
-        let key = (process.clone(), task.id);
-        match self.by_process.get_mut(&key) {
-            Some(count) if *count > 1 => *count -= 1,
-            _ => drop(self.by_process.remove(&key)),
-        }
+        count_down(&mut self.by_process, &(process.clone(), task.id));
     }
 }
 
