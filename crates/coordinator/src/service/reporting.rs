@@ -28,36 +28,25 @@ pub struct GroupReport {
     pub members: Vec<MemberReport>,
     /// Committed offsets: topic, partition, offset; ordered.
     pub offsets: Vec<(String, i32, i64)>,
-    /// Since when the group has been at each of these offsets, in ms since the epoch. Empty if a node of an
-    /// older version responded.
-    #[serde(default)]
+    /// Since when the group has been at each of these offsets, in ms since the epoch.
     pub since_ms: Vec<i64>,
     /// Whether the group uses the consumer protocol. `protocol` is then its assignor.
-    #[serde(default)]
     pub is_consumer_group: bool,
     /// Whether the whole group is paused.
-    #[serde(default)]
     pub is_paused: bool,
     /// The partitions that are paused individually: topic and partition.
-    #[serde(default)]
     pub paused: Vec<(String, i32)>,
     /// The partitions that members must give up and have not released yet.
-    #[serde(default)]
     pub revoking: Vec<(String, i32)>,
     /// Why offsets must not be set while the present members run.
-    #[serde(default)]
     pub steering_obstacle: Option<SteeringObstacle>,
     /// Whether it is a share group, which has no committed offsets.
-    #[serde(default)]
     pub is_share_group: bool,
     /// The partitions in which a share group has state: topic and partition; ordered.
-    #[serde(default)]
     pub share_partitions: Vec<(String, i32)>,
     /// The other partitions of those topics that it will read from their start; ordered.
-    #[serde(default)]
     pub added_partitions: Vec<(String, i32)>,
     /// The topology and the tasks of a Streams group.
-    #[serde(default)]
     pub streams: Option<StreamsReport>,
 }
 

@@ -163,8 +163,7 @@ mod tests {
     #[test]
     fn an_abandoned_topic_neither_counts_as_a_stuck_consumer_nor_hides_one() {
         let report =
-            json!({ "group": "billing", "state": "Stable", "protocol": "", "members": [], "offsets": [] });
-        let report: GroupReport = from_value(report).unwrap();
+            GroupReport { group: "billing".into(), state: "Stable".into(), ..GroupReport::default() };
         let partitions = [("old", 0, None), ("orders", 30_000, Some("member"))].map(|(topic, unread_ms, member)| {
             let times = json!({
                 "topic": topic, "partition": 0, "committed": 0, "first_unread_ms": unread_ms, "committed_since_ms": 0,
