@@ -6,14 +6,14 @@
 use std::{sync::Arc, task::Poll, time::Duration};
 
 use bytes::Bytes;
-use chronik_util::{blocking, offload};
+use chronik_util::{blocking, offload::Offloaded};
 use futures::FutureExt;
 use tokio::sync::oneshot;
 
 use super::{
     api::{self, Pending},
     backend::Backend,
-    budget::{Account, Held, Share},
+    budget::{Account, Held},
     clients::RecordedTopics,
     request::Incoming,
     response::Response,
@@ -21,25 +21,8 @@ use super::{
     session::Session,
 };
 
-/// A handler that is polled on the blocking pool. It occupies no thread while it waits.
-pub(crate) struct Offloaded(offload::Offloaded<Response>);
-
-impl Offloaded {
-    pub(crate) fn new(handler: Pending) -> Self {
-        Self(offload::Offloaded::new(handler))
-    }
-
-    /// Polls the handler once, and returns the CPU time that it took. `thread` is held until the poll ends,
-    /// even if the caller is dropped.
-    pub(crate) async fn poll(&mut self, thread: Share) -> (Poll<Response>, Duration) {
-        self.0.poll(thread).await.unwrap_or((Poll::Ready(Response::Close), Duration::ZERO))
-    }
-
-    /// Waits until the handler can make progress.
-    pub(crate) async fn woken(&mut self) {
-        self.0.woken().await;
-    }
-}
+/// The result of polling a handler that has panicked, or whose runtime is stopping.
+pub(crate) const ABORTED: (Poll<Response>, Duration) = (Poll::Ready(Response::Close), Duration::ZERO);
 
 /// Like [`Incoming::parse`], for a frame that is not [quick](Incoming::parse_if_quick) to check.
 pub(crate) async fn parse(frame: Bytes, account: &Account) -> Result<Incoming, Malformed> {
@@ -80,7 +63,8 @@ pub(crate) fn start<B: Backend>(
     let mut handler = Offloaded::new(handler.boxed());
     let response = async move {
         loop {
-            if let (Poll::Ready(response), _) = handler.poll(account.large_request_thread().await).await {
+            let polled = handler.poll(account.large_request_thread().await).await;
+            if let (Poll::Ready(response), _) = polled.unwrap_or(ABORTED) {
                 return response;
             }
             handler.woken().await;

@@ -7,11 +7,12 @@
 
 use std::{sync::Arc, task::Poll};
 
+use chronik_util::offload::Offloaded;
 use futures::FutureExt;
 use kafka_protocol::protocol::Decodable;
 
 use super::{
-    super::{backend::Backend, offload::Offloaded, response::Response, schema::Malformed},
+    super::{backend::Backend, offload::ABORTED, response::Response, schema::Malformed},
     Call, Pending,
 };
 
@@ -39,7 +40,7 @@ pub(super) fn run_decoded<B: Backend, R: Send + 'static>(
             // Any poll may produce the response, which then holds this share until it gets its share of the
             // response budget.
             let permit = session.account.query().await;
-            let (polled, spent) = handler.poll(session.account.thread().await).await;
+            let (polled, spent) = handler.poll(session.account.thread().await).await.unwrap_or(ABORTED);
             session.throttle.charge_time_elsewhere(spent);
             if let Poll::Ready(mut response) = polled {
                 let share = session.account.response(response.bytes()).await;
