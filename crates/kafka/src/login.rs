@@ -129,14 +129,14 @@ pub(crate) async fn log_in<U: Backend, R: AsyncRead + Unpin, W: AsyncWrite + Unp
     if mechanism == Mechanism::OAuthBearer {
         reader.allow(MAX_FRAME + MAX_TOKEN_MESSAGE_BYTES);
     }
-    let mut exchange = Exchange::begin(mechanism);
+    let mut exchange = Exchange::Begun(mechanism);
     loop {
         let frame = next_frame(reader).await?;
         authenticator.stats.count_request(Instant::now());
         let (message, envelope) = if is_bare {
             (frame, None)
         } else {
-            let request = request(frame)?;
+            let request = served(Incoming::parse(frame)?)?;
             if request.envelope.api() != ApiKey::SaslAuthenticate {
                 let requested = request.envelope.api();
                 return Err(AuthenticationFailed::without_user(format!(
@@ -229,10 +229,6 @@ async fn shake_hands<W: AsyncWrite + Unpin>(
 
 async fn next_frame<R: AsyncRead + Unpin>(reader: &mut FrameReader<R>) -> Result<Bytes, Closed> {
     Ok(reader.next().await?.ok_or(Closed::ByClient)?.bytes)
-}
-
-fn request(frame: Bytes) -> Result<Request, Closed> {
-    served(Incoming::parse(frame)?)
 }
 
 fn served(incoming: Incoming) -> Result<Request, Closed> {

@@ -22,7 +22,7 @@ use super::{
     },
     Call, Pending,
     config_resource::{config_resource, judge},
-    each_once, failed, next_result, repeated,
+    each_once, failed, invalid, next_result, repeated,
     topic_lookup::check_name,
 };
 
@@ -210,8 +210,4 @@ fn check_keys<'a>(names: impl Iterator<Item = &'a StrBytes>) -> Result<(), Failu
 fn value_of(name: &str, value: Option<StrBytes>) -> Result<String, Failure> {
     let value = value.ok_or_else(|| invalid(&format!("'{name}' cannot be null: delete it instead")))?;
     Ok(value.to_string())
-}
-
-fn invalid(message: &str) -> Failure {
-    Failure::new(ResponseError::InvalidRequest, message)
 }

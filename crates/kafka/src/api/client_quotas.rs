@@ -15,7 +15,7 @@ use kafka_protocol::{
 
 use super::{
     super::backend::{Backend, Failure},
-    Call, Pending, failed, repeated, text,
+    Call, Pending, failed, invalid, repeated, text,
 };
 
 pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeClientQuotasRequest) -> Pending {
@@ -132,8 +132,4 @@ fn changes(entity: &Entity, ops: &[OpData]) -> Result<Vec<QuotaChange>, Failure>
         QuotaChange::new(entity.clone(), &op.key, limit).map_err(|error| invalid(&error.to_string()))
     };
     ops.iter().map(change).collect()
-}
-
-fn invalid(message: &str) -> Failure {
-    Failure::new(ResponseError::InvalidRequest, message)
 }

@@ -12,7 +12,7 @@ use kafka_protocol::{
 
 use super::{
     super::backend::{Backend, Failure, MorePartitions},
-    Call, Pending, each_once, failed,
+    Call, Pending, each_once, failed, invalid,
     mutations::Mutations,
     next_result, repeated, write_timeout,
 };
@@ -26,7 +26,7 @@ pub(super) fn start<B: Backend>(call: &Call<B>, request: CreatePartitionsRequest
         let name = topic.name.clone();
         let more = if request.validate_only { 0 } else { more(call.node(), &topic) };
         let result = if twice.contains(&name) {
-            Err(Failure::new(ResponseError::InvalidRequest, "each topic must appear at most once"))
+            Err(invalid("each topic must appear at most once"))
         } else if call.rights.may_topic(Operation::Alter, &name) {
             mutations.take(more).map(|()| {
                 allowed.push(more_partitions(topic));

@@ -14,7 +14,7 @@ use kafka_protocol::{
 
 use super::{
     super::backend::{Backend, ConfigEntry, CreatedTopic, Failure, NewTopic},
-    Call, Pending, check_count, each_once, failed,
+    Call, Pending, check_count, each_once, failed, invalid,
     mutations::Mutations,
     repeated, text, write_timeout,
 };
@@ -70,7 +70,6 @@ pub(super) fn partitions(topic: &NewTopic, usual: i32) -> usize {
 
 /// Checks everything that does not depend on the state of the cluster.
 pub(super) fn check(topic: CreatableTopic, is_repeated: bool, may_create: bool) -> Result<NewTopic, Failure> {
-    let invalid = |message: &str| Failure::new(ResponseError::InvalidRequest, message);
     if is_repeated {
         return Err(invalid("Duplicate topic name: name each topic once per request"));
     }

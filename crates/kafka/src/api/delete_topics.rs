@@ -18,7 +18,7 @@ use super::{
         backend::{Backend, DeletedTopic, Failure, TopicRef},
         rights::{Rights, rejection},
     },
-    Call, Pending, each_once, failed,
+    Call, Pending, each_once, failed, invalid,
     mutations::Mutations,
     next_result, repeated, text, write_timeout,
 };
@@ -38,10 +38,7 @@ pub(super) fn start<B: Backend>(call: &Call<B>, request: DeleteTopicsRequest) ->
         .map(|requested| {
             let topic = topic_ref(requested)?;
             if twice.contains(&key(requested)) {
-                return Err(Failure::new(
-                    ResponseError::InvalidRequest,
-                    "each topic must appear at most once",
-                ));
+                return Err(invalid("each topic must appear at most once"));
             }
             if !may_delete_all {
                 judge(call.node(), &call.rights, requested)?;
@@ -80,7 +77,7 @@ fn topic_ref(requested: &DeleteTopicState) -> Result<TopicRef, Failure> {
     match (&requested.name, requested.topic_id.is_nil()) {
         (Some(name), true) => Ok(TopicRef::Name(name.to_string())),
         (None, false) => Ok(TopicRef::Id(requested.topic_id)),
-        _ => Err(Failure::new(ResponseError::InvalidRequest, "name each topic either by name or by id")),
+        _ => Err(invalid("name each topic either by name or by id")),
     }
 }
 

@@ -1,13 +1,15 @@
 //! `ListPartitionReassignments` (KIP-455): which partitions are being moved, from where and to where.
 
 use kafka_protocol::messages::{
-    BrokerId, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, TopicName,
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, TopicName,
     list_partition_reassignments_response::{OngoingPartitionReassignment, OngoingTopicReassignment},
 };
 
 use super::{
     super::backend::{Backend, Reassignment},
-    Call, Pending, partitions_by_topic, text,
+    Call, Pending,
+    metadata::brokers,
+    partitions_by_topic, text,
 };
 
 pub(super) fn handle<B: Backend>(call: &Call<B>, request: ListPartitionReassignmentsRequest) -> Pending {
@@ -37,11 +39,7 @@ fn respond_topic(reassignments: &[Reassignment]) -> OngoingTopicReassignment {
 fn respond_partition(reassignment: &Reassignment) -> OngoingPartitionReassignment {
     OngoingPartitionReassignment::default()
         .with_partition_index(reassignment.partition)
-        .with_replicas(broker_ids(&reassignment.replicas))
-        .with_adding_replicas(broker_ids(&reassignment.adding))
-        .with_removing_replicas(broker_ids(&reassignment.removing))
-}
-
-fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
-    ids.iter().map(|id| BrokerId(*id)).collect()
+        .with_replicas(brokers(&reassignment.replicas))
+        .with_adding_replicas(brokers(&reassignment.adding))
+        .with_removing_replicas(brokers(&reassignment.removing))
 }

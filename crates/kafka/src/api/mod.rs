@@ -316,6 +316,10 @@ fn unknown_partition() -> Failure {
     Failure::new(ResponseError::UnknownTopicOrPartition, "there is no such partition")
 }
 
+fn invalid(message: &str) -> Failure {
+    Failure::new(ResponseError::InvalidRequest, message)
+}
+
 /// Returns the code of an error, or 0 for no error.
 fn code(error: Option<ResponseError>) -> i16 {
     error.map_or(0, |error| error.code())

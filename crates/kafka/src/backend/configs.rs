@@ -158,7 +158,8 @@ fn list<'a>(name: &str, current: &'a [ConfigEntry]) -> Result<Vec<&'a str>, Fail
     Ok(items(entry.value.as_deref().unwrap_or_default()).collect())
 }
 
-fn items(list: &str) -> impl Iterator<Item = &str> {
+/// Splits the value of a list setting.
+pub(crate) fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 

@@ -44,6 +44,7 @@ use uuid::Uuid;
 
 use super::{audit_counter::AuditCounter, clients::Clients, telemetry::Subscriptions};
 pub use admin::{CreatedTopic, DeletedTopic, MorePartitions, NewTopic, TopicRef};
+pub(crate) use configs::items;
 pub use configs::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigOp, ConfigResource, ConfigSource,
 };

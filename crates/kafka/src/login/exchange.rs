@@ -47,10 +47,6 @@ pub(super) enum Step {
 }
 
 impl Exchange {
-    pub(super) fn begin(mechanism: Mechanism) -> Self {
-        Self::Begun(mechanism)
-    }
-
     /// Processes the client's next message.
     pub(super) async fn step<U: Users>(
         self,

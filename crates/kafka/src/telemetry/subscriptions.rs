@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use regex_lite::{Regex, RegexBuilder};
 use uuid::Uuid;
 
-use crate::backend::{ConfigChange, ConfigEntry, ConfigKind, ConfigSource, Failure};
+use crate::backend::{ConfigChange, ConfigEntry, ConfigKind, ConfigSource, Failure, items};
 
 const INTERVAL: &str = "interval.ms";
 const MATCH: &str = "match";
@@ -87,10 +87,6 @@ impl Subscription {
             conditions: items(conditions).map(condition).collect::<Result<_, _>>()?,
         })
     }
-}
-
-fn items(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').map(str::trim).filter(|item| !item.is_empty())
 }
 
 fn condition(text: &str) -> Result<(usize, Regex), Failure> {
