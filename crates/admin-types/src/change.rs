@@ -120,11 +120,7 @@ pub struct Operations {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OperationView {
     /// Its id; absent for a dry run, which starts nothing.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub operation_id: Option<u64>,
     /// The kind of operation.
     pub kind: OperationKind,

@@ -9,18 +9,25 @@ use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serializer};
 
 /// A number, or a number in a string. The string is parsed without being copied.
-struct Decimal<T>(T);
+pub(crate) struct Decimal<T>(T);
 
 struct Digits<T>(PhantomData<T>);
 
 /// The types that an integer of JSON can be read into.
 pub(crate) trait Whole: FromStr<Err: Display> + TryFrom<u64> + TryFrom<i64> {}
 
-impl<T: FromStr<Err: Display> + TryFrom<u64> + TryFrom<i64>> Whole for T {}
+impl Whole for u64 {}
+impl Whole for i64 {}
 
 impl<'de, T: Whole> Deserialize<'de> for Decimal<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(Digits(PhantomData))
+    }
+}
+
+impl<'de, T: Whole> Deserialize<'de> for Decimal<Option<T>> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self(Option::<Decimal<T>>::deserialize(deserializer)?.map(|decimal| decimal.0)))
     }
 }
 
@@ -44,24 +51,17 @@ impl<T: Whole> Visitor<'_> for Digits<T> {
     }
 }
 
-pub(crate) fn deserialize<'de, T: Whole, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
-    Decimal::deserialize(deserializer).map(|decimal| decimal.0)
+/// Reads an integer, or an `Option` of one.
+pub(crate) fn deserialize<'de, T, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error>
+where
+    Decimal<T>: Deserialize<'de>,
+{
+    Decimal::<T>::deserialize(deserializer).map(|decimal| decimal.0)
 }
 
 /// Writes a number as a string, which every version reads: for requests to nodes that may be older.
 pub(crate) fn as_text<T: Display, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_str(value)
-}
-
-/// Reads a number that may be absent.
-pub(crate) mod option {
-    use super::{Decimal, Deserialize, Deserializer, Whole};
-
-    pub(crate) fn deserialize<'de, T: Whole, D: Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Option<T>, D::Error> {
-        Ok(Option::<Decimal<T>>::deserialize(deserializer)?.map(|decimal| decimal.0))
-    }
 }
 
 #[cfg(test)]
@@ -73,11 +73,7 @@ mod tests {
     struct Numbers {
         #[serde(deserialize_with = "super::deserialize")]
         whole: u64,
-        #[serde(
-            default,
-            skip_serializing_if = "Option::is_none",
-            deserialize_with = "super::option::deserialize"
-        )]
+        #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::deserialize")]
         perhaps: Option<i64>,
     }
 

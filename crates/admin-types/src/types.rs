@@ -110,18 +110,10 @@ pub struct PartitionStatus {
     #[serde(default)]
     pub leader_epoch: Option<i32>,
     /// The high watermark. Absent where the responding node does not know it.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub high_watermark: Option<i64>,
     /// The log start offset; absent as `high_watermark` is.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub log_start_offset: Option<i64>,
     /// The brokers that are to hold it and are not all caught up yet; empty
     /// unless the partition is being moved.

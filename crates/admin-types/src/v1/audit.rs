@@ -48,7 +48,7 @@ pub struct AuditEntry {
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
-        deserialize_with = "crate::decimal::option::deserialize"
+        deserialize_with = "crate::decimal::deserialize"
     )]
     pub operation_id: Option<u64>,
     /// The changed values, old and new. Secrets are omitted.

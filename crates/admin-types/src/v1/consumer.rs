@@ -80,18 +80,10 @@ pub struct GroupSummary {
     #[serde(default)]
     pub topics: Vec<String>,
     /// Total lag in records, over all partitions with a committed offset; absent if there are none.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub lag: Option<i64>,
     /// The largest lag of a single partition.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub max_lag: Option<i64>,
     /// The timestamp of the oldest unread record, in milliseconds since 1970; absent if there is no lag or it
     /// was not reported.
@@ -188,18 +180,10 @@ pub struct GroupPartition {
     #[serde(deserialize_with = "decimal::deserialize")]
     pub committed: i64,
     /// The offset up to which the group may read; absent while the partition has no responding leader.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub high_watermark: Option<i64>,
     /// `high_watermark` − `committed`, at least 0. Markers of transactions before the first unread record do not count.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub lag: Option<i64>,
     /// The timestamp of the first unread record, in milliseconds since 1970; absent if there is no lag or the
     /// leader did not report it.
@@ -300,11 +284,7 @@ pub struct OffsetChange {
     /// The partition's number.
     pub partition: i32,
     /// What was committed, if anything was.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub from: Option<i64>,
     /// What is committed now.
     #[serde(deserialize_with = "decimal::deserialize")]
@@ -313,11 +293,7 @@ pub struct OffsetChange {
     #[serde(default, deserialize_with = "decimal::deserialize")]
     pub skipped: i64,
     /// The requested offset, if it is out of range; `to` is then the log's start or end.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub out_of_range: Option<i64>,
 }
 

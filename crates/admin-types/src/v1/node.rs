@@ -147,39 +147,19 @@ pub struct NodeView {
     /// Partitions that it holds without being in sync.
     pub out_of_sync: u64,
     /// Bytes of record batches in the logs on it.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub log_bytes: Option<u64>,
     /// Size of the WAL's files, in bytes, preallocated space included.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub wal_bytes: Option<u64>,
     /// Free bytes of the fullest file system of the WAL and its segments.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub disk_free_bytes: Option<u64>,
     /// Size of that file system, in bytes.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub disk_total_bytes: Option<u64>,
     /// Resident memory of the process, in bytes.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub memory_bytes: Option<u64>,
     /// CPU time that the process uses, in percent of one core.
     #[serde(default, skip_serializing_if = "Option::is_none")]

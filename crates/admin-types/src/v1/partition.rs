@@ -153,25 +153,13 @@ pub struct PartitionView {
     /// `min.insync.replicas` of its topic.
     pub min_isr: i32,
     /// The high watermark. This and the following fields are absent while the leader does not respond.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub high_watermark: Option<i64>,
     /// The log start offset.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub log_start_offset: Option<i64>,
     /// Bytes of its record batches.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub bytes: Option<u64>,
     /// Records appended per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -180,11 +168,7 @@ pub struct PartitionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes_per_second: Option<f64>,
     /// The largest follower lag, in bytes; absent until a new leader has heard from every follower.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub max_lag_bytes: Option<u64>,
     /// Milliseconds since the slowest follower was last caught up; 0 if it is caught up now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -201,11 +185,7 @@ pub struct PartitionView {
     pub difference: Option<Difference>,
     /// Bytes of record batches that have never been compacted (the dirty part of the log). Absent if the
     /// topic is not compacted.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub uncompacted_bytes: Option<u64>,
     /// Its Raft group, as its leader sees it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -272,11 +252,7 @@ pub struct RaftView {
     #[serde(deserialize_with = "decimal::deserialize")]
     pub last_index: u64,
     /// Last index known to be committed.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub committed_index: Option<u64>,
     /// Last index applied by the leader.
     #[serde(deserialize_with = "decimal::deserialize")]
@@ -300,11 +276,7 @@ pub struct Follower {
     /// Whether it votes; a learner does not.
     pub votes: bool,
     /// Last index known to be on its disk.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub match_index: Option<u64>,
     /// Follower lag in log entries.
     #[serde(deserialize_with = "decimal::deserialize")]

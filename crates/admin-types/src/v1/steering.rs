@@ -149,11 +149,7 @@ pub struct SkipRecordsRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<i64>,
     /// The offset of the last record to skip; absent: only one record is skipped.
-    #[serde(
-        default,
-        skip_serializing_if = "Option::is_none",
-        deserialize_with = "decimal::option::deserialize"
-    )]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub through: Option<i64>,
     /// The `ranges` of a dry run. A share group skips no record outside them, and another group fails with
     /// `offset_moved` if it has gone back since.
