@@ -2,7 +2,6 @@
 
 use chronik_acl::{Operation, ResourceType, WILDCARD, Who};
 use chronik_admin_types::ErrorCode::InvalidCheck;
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{AclDecision, Role};
 use serde::Deserialize;
 
@@ -53,5 +52,5 @@ pub(super) fn check(call: &Call) -> Result<AclDecision, ApiError> {
 }
 
 fn invalid(detail: &str, hint: &str) -> ApiError {
-    Problem::new(400, InvalidCheck, "Bad Request", detail, hint).into()
+    ApiError::new(400, InvalidCheck, detail, hint)
 }

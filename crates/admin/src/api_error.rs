@@ -31,6 +31,17 @@ impl From<ServiceError> for ApiError {
 }
 
 impl ApiError {
+    /// A problem whose title is the name of its status.
+    pub(super) fn new(
+        status: u16,
+        code: ErrorCode,
+        detail: impl Into<String>,
+        hint: impl Into<String>,
+    ) -> Self {
+        let title = StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason());
+        Problem::new(status, code, title.unwrap_or("Bad Request"), detail, hint).into()
+    }
+
     /// The HTTP status.
     pub(super) fn status(&self) -> u16 {
         self.problem.status
@@ -41,35 +52,30 @@ impl ApiError {
         &self.problem.code
     }
 
-    /// The body or path is not valid for the route.
-    pub(super) fn invalid_request(
-        status: StatusCode,
-        detail: impl Into<String>,
-        hint: impl Into<String>,
-    ) -> Self {
-        let title = status.canonical_reason().unwrap_or("Bad Request");
-        Problem::new(status.as_u16(), InvalidRequest, title, detail, hint).into()
+    /// A request whose path, query or headers are invalid.
+    pub(super) fn bad_request(detail: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self::new(400, InvalidRequest, detail, hint)
     }
 
     /// The query does not have the parameters of the route.
     pub(super) fn invalid_query(rejection: &QueryRejection, hint: impl Into<String>) -> Self {
-        Self::invalid_request(rejection.status(), rejection.body_text(), hint)
+        Self::bad_request(rejection.body_text(), hint)
     }
 
     /// The request has no valid key or token.
     pub(super) fn unauthorized(detail: impl Into<String>, hint: &str) -> Self {
-        Problem::new(401, ErrorCode::Unauthorized, "Unauthorized", detail, hint).into()
+        Self::new(401, ErrorCode::Unauthorized, detail, hint)
     }
 
     /// The key or token does not allow the request.
     pub(super) fn forbidden(detail: String, hint: impl Into<String>) -> Self {
-        Problem::new(403, ErrorCode::Forbidden, "Forbidden", detail, hint).into()
+        Self::new(403, ErrorCode::Forbidden, detail, hint)
     }
 
     /// A bug.
     pub(super) fn internal(error: impl std::fmt::Display) -> Self {
         let hint = "report this as a bug in Chronik";
-        Problem::new(500, ErrorCode::Internal, "Internal Server Error", error.to_string(), hint).into()
+        Self::new(500, ErrorCode::Internal, error.to_string(), hint)
     }
 
     pub(super) fn into_problem(self) -> Problem {
@@ -80,15 +86,13 @@ impl ApiError {
     pub(super) fn too_many_failures(retry_after: u64) -> Self {
         let detail = "too many requests with a wrong key came from this address";
         let hint = format!("wait {retry_after} s, then send a valid key; valid keys are never rate-limited");
-        let problem = Problem::new(429, TooManyFailures, "Too Many Requests", detail, hint);
-        Self { problem: Box::new(problem), allow: None, retry_after }
+        Self { retry_after, ..Self::new(429, TooManyFailures, detail, hint) }
     }
 
     /// The route does not have the method. `allow` lists those that it has.
     pub(super) fn method_not_allowed(allow: String) -> Self {
         let (detail, hint) = ("this route does not support this method", format!("use {allow}"));
-        let problem = Problem::new(405, MethodNotAllowed, "Method Not Allowed", detail, hint);
-        Self { problem: Box::new(problem), allow: Some(allow), retry_after: 1 }
+        Self { allow: Some(allow), ..Self::new(405, MethodNotAllowed, detail, hint) }
     }
 }
 

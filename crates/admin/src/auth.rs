@@ -13,9 +13,9 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{Extensions, HeaderMap, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::API_KEY_HEADER;
 use chronik_admin_types::ErrorCode::{KeyUnknown, Unauthorized};
 use chronik_admin_types::v1::{Access, BOUND_HEADER, Right, Role};
-use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_config::settings::METRICS_REQUIRE_KEY;
 use chronik_kafka::{ClientLogin, LoginSecret};
 use chronik_metadata::{FIRST_KEY, MetadataImage};
@@ -271,14 +271,12 @@ pub(super) fn identify(
         });
     }
     if matches!(first, FirstKey::Unknown) {
-        return Err(Problem::new(
+        return Err(ApiError::new(
             503,
             KeyUnknown,
-            "Service Unavailable",
             "this node does not know the cluster's admin API key yet",
             "wait until it has joined the cluster, or use another node",
-        )
-        .into());
+        ));
     }
     let Some(offered) = offered else {
         return Err(ApiError::unauthorized("no key was sent", key_hint(first)));

@@ -1,7 +1,7 @@
 //! Request bodies: JSON of bounded size. Unknown fields are rejected.
 
 use axum::body::{Body, Bytes, to_bytes};
-use axum::http::StatusCode;
+use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_admin_types::v1::Declaration;
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
@@ -20,7 +20,7 @@ async fn receive(declaration: &Declaration, body: Body) -> Result<Bytes, ApiErro
 /// The error about a body that exceeds its limit in bytes.
 pub(super) fn too_large(limit: usize, hint: impl Into<String>) -> ApiError {
     let detail = format!("the body was not received or is larger than {limit} bytes");
-    ApiError::invalid_request(StatusCode::PAYLOAD_TOO_LARGE, detail, hint)
+    ApiError::new(413, InvalidRequest, detail, hint)
 }
 
 /// Parses a body that has been received.
@@ -39,11 +39,11 @@ pub(super) fn parse<T: DeserializeOwned>(declaration: &Declaration, bytes: &[u8]
 
 fn invalid(field: &str, error: &serde_json::Error, hint: String) -> ApiError {
     let status = match error.classify() {
-        Category::Data => StatusCode::UNPROCESSABLE_ENTITY,
-        Category::Io | Category::Syntax | Category::Eof => StatusCode::BAD_REQUEST,
+        Category::Data => 422,
+        Category::Io | Category::Syntax | Category::Eof => 400,
     };
     let detail = format!("invalid request body: {}", in_words(field, &error.to_string()));
-    ApiError::invalid_request(status, detail, hint)
+    ApiError::new(status, InvalidRequest, detail, hint)
 }
 
 /// Rewrites an error that names Rust's types in words for people. Other errors stay as they are.

@@ -1,6 +1,5 @@
 //! Routes that add and remove nodes, start rebalances and follow these operations.
 
-use axum::http::StatusCode;
 use axum::http::request::Parts;
 use chronik_admin_types::v1::{
     ADD_NODE, CANCEL_OPERATION, DESCRIBE_OPERATION, LIST_OPERATIONS, Object, REBALANCE, REMOVE_NODE,
@@ -57,7 +56,7 @@ impl Parameters<1> for OperationId {
     fn parse([id]: [String; 1], _: &Parts) -> Result<Self, ApiError> {
         id.parse().map(Self).map_err(|_| {
             let detail = "an operation id must be an integer";
-            ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see chronikctl operation list")
+            ApiError::bad_request(detail, "see chronikctl operation list")
         })
     }
 }

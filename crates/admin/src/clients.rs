@@ -1,6 +1,5 @@
 //! Reports the vital signs and diagnoses of Kafka clients, and their traffic within and between racks.
 
-use axum::http::StatusCode;
 use chronik_admin_types::v1::{
     ClientActivity, ClientFilter, LIST_CLIENTS, RACK_TRAFFIC, RackTraffic, TrafficFilter,
 };
@@ -27,7 +26,7 @@ async fn list_clients(call: Call, (): ()) -> Result<ClientActivity, ApiError> {
     filter::check_limit(filter.limit)?;
     if filter.partition.is_some() && filter.topic.is_none() {
         let (detail, hint) = ("the partition has no topic", "add the parameter topic");
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint));
+        return Err(ApiError::bad_request(detail, hint));
     }
     require_visible(&call.caller, filter.topic.as_deref())?;
     Ok(call.status.clone().clients(filter, call.access.acl_authorizer(), &call.caller).await?)

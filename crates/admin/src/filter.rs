@@ -1,7 +1,6 @@
 //! Reads the query of a request into a struct.
 
 use axum::extract::Query;
-use axum::http::StatusCode;
 use chronik_status::select::MAX_LIMIT;
 use serde::de::DeserializeOwned;
 
@@ -21,7 +20,7 @@ pub(super) fn read<F: DeserializeOwned>(call: &Call) -> Result<F, ApiError> {
 pub(super) fn check_limit(limit: Option<usize>) -> Result<(), ApiError> {
     if limit.is_some_and(|limit| !(1..=MAX_LIMIT).contains(&limit)) {
         let hint = format!("use a limit from 1 to {MAX_LIMIT}");
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "the limit is out of range", hint));
+        return Err(ApiError::bad_request("the limit is out of range", hint));
     }
     Ok(())
 }

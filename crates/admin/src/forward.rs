@@ -22,7 +22,6 @@ use axum::http::{HeaderName, HeaderValue, Method, Request, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use chronik_admin_types::ErrorCode::{self, NodeUnreachable, UnknownNode, WrongNode};
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::MAX_BODY;
 use chronik_cluster::calls::{self, CodecError, Message, Raw};
 use chronik_node::base::acl_view::AclView;
@@ -147,7 +146,7 @@ pub(super) async fn to(call: &Call, node: i32, request: Outgoing) -> Result<Resp
 pub(super) async fn to_node(call: &Call, id: &str, request: Outgoing) -> Result<Option<Response>, ApiError> {
     let Ok(id) = id.parse::<i32>() else {
         let detail = "a node id must be an integer";
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, SEE_NODES));
+        return Err(ApiError::bad_request(detail, SEE_NODES));
     };
     if id == call.context.id() {
         return Ok(None);
@@ -162,7 +161,7 @@ pub(super) fn require_member(call: &Call, id: i32) -> Result<(), ApiError> {
         return Ok(());
     }
     let detail = format!("no member of the cluster has the id {id}");
-    Err(Problem::new(404, UnknownNode, "Not Found", detail, SEE_NODES).into())
+    Err(ApiError::new(404, UnknownNode, detail, SEE_NODES))
 }
 
 /// The responses of several nodes.
@@ -225,7 +224,7 @@ async fn call_node(call: &Call, node: i32, request: Outgoing, patience: Duration
 
 fn unavailable(code: ErrorCode, detail: String) -> ApiError {
     let hint = "try again in a moment; see chronikctl node list for which nodes are up";
-    Problem::new(503, code, "Service Unavailable", detail, hint).into()
+    ApiError::new(503, code, detail, hint)
 }
 
 /// Serves a forwarded request with this node's own handlers.

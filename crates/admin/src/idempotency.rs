@@ -170,7 +170,7 @@ pub(super) async fn once(
             _ => {
                 let detail = format!("an Idempotency-Key is 1 to {MAX_KEY} characters of printable ASCII");
                 let hint = "generate a random key, such as a UUID, for each request";
-                ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint).into_response()
+                ApiError::bad_request(detail, hint).into_response()
             }
         },
         _ => next.run(request).await,
@@ -201,7 +201,7 @@ async fn run(
                 kept.status.as_u16()
             );
             let hint = "read the current state instead; the request was not repeated";
-            return Err(Problem::new(409, IdempotencyResponseWithheld, "Conflict", detail, hint).into());
+            return Err(ApiError::new(409, IdempotencyResponseWithheld, detail, hint));
         }
         KeyState::Running => {
             return Err(conflict(
@@ -236,7 +236,7 @@ async fn read(response: Response, view: Option<ViewId>) -> KeptResponse {
 }
 
 fn conflict(code: ErrorCode, detail: &str) -> ApiError {
-    Problem::new(409, code, "Conflict", detail, "wait a moment, then retry to get its response").into()
+    ApiError::new(409, code, detail, "wait a moment, then retry to get its response")
 }
 
 fn fingerprint(method: &Method, path: &str, body: &[u8]) -> Fingerprint {

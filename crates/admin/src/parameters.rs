@@ -1,7 +1,6 @@
 //! The parameters in the path of a request. A handler's pattern, such as `NodeId(node)`, selects how they are parsed.
 
 use axum::extract::{FromRequestParts, Path, Query};
-use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
@@ -59,7 +58,7 @@ impl Parameters<2> for Partition {
 pub(crate) fn number(text: &str, what: &str) -> Result<i32, ApiError> {
     text.parse().ok().filter(|number| *number >= 0).ok_or_else(|| {
         let detail = format!("{what} must be a non-negative integer");
-        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see chronikctl status")
+        ApiError::bad_request(detail, "see chronikctl status")
     })
 }
 

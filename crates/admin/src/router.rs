@@ -8,7 +8,6 @@ use axum::http::Uri;
 use axum::routing::{MethodFilter, MethodRouter};
 use axum::{Router, middleware};
 use chronik_admin_types::ErrorCode::NotFound;
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{Access, Declaration, HttpMethod, METRICS};
 use chronik_util::nearest;
 use serde_json::Value;
@@ -112,7 +111,7 @@ async fn not_found(uri: Uri) -> ApiError {
     let paths = paths(&routes());
     let suggestion = nearest(&path, &paths).map(|path| format!("did you mean {path}? ")).unwrap_or_default();
     let hint = format!("{suggestion}the routes are {}", paths.join(", "));
-    ApiError::from(Problem::new(404, NotFound, "Not Found", format!("there is nothing at {path}"), hint))
+    ApiError::new(404, NotFound, format!("there is nothing at {path}"), hint)
 }
 
 #[cfg(test)]

@@ -5,8 +5,8 @@
 
 use axum::http::{StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
+use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::{Declaration, Resource, Scope};
-use chronik_admin_types::{ErrorCode, Problem};
 
 use crate::api_error::ApiError;
 use crate::call::Server;
@@ -37,6 +37,5 @@ pub(super) fn without_not_found(response: Response) -> Response {
     }
     let detail = "this node does not know the object, and cannot confirm that its metadata is current";
     let hint = "retry, or use another node; see chronikctl health";
-    ApiError::from(Problem::new(503, ErrorCode::StaleMetadata, "Service Unavailable", detail, hint))
-        .into_response()
+    ApiError::new(503, ErrorCode::StaleMetadata, detail, hint).into_response()
 }

@@ -16,7 +16,7 @@ use axum::routing::get;
 use axum::{Extension, Json, Router};
 use chronik_admin_types::ErrorCode::Starting;
 use chronik_admin_types::v1::{HEALTH_REPORT, NODE_HEALTH};
-use chronik_admin_types::{Health, Problem, Reason};
+use chronik_admin_types::{Health, Reason};
 use chronik_metadata::MetadataImage;
 use chronik_node::base::readiness::Readiness;
 use chronik_node::data::access::keys::{FirstKey, id_of};
@@ -86,5 +86,5 @@ async fn other_route(
 }
 
 fn unavailable(detail: String, hint: &str) -> Response {
-    ApiError::from(Problem::new(503, Starting, "Service Unavailable", detail, hint)).into_response()
+    ApiError::new(503, Starting, detail, hint).into_response()
 }

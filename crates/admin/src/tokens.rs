@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::SUBJECT_PREFIX;
-use chronik_admin_types::{ErrorCode, Problem};
 use chronik_config::{OidcConfig, Person};
 use chronik_node::data::access::Access;
 use chronik_sasl::SaslError;
@@ -44,8 +44,7 @@ fn rejection(error: &SaslError) -> ApiError {
         SaslError::NoKeys | SaslError::KeysNotRefreshed => {
             let detail = "this node has not obtained the provider's key that signed the token";
             let hint = "try again in a few seconds, or use an API key; the node's log reports if the provider is unreachable";
-            return Problem::new(503, ErrorCode::TokenKeysUnknown, "Service Unavailable", detail, hint)
-                .into();
+            return ApiError::new(503, ErrorCode::TokenKeysUnknown, detail, hint);
         }
         SaslError::Token(why) => why,
         _ => "it is not signed by a key of the provider",

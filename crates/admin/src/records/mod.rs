@@ -16,7 +16,6 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use chronik_admin_types::ErrorCode::{Busy, TimedOut};
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::Right;
 use chronik_admin_types::v1::{
     self, NEW_PRODUCER, ProducerRequest, RECORD_OFFSETS, ReadRecordsRequest, Role, WriteRecordsRequest,
@@ -179,5 +178,5 @@ async fn acquire(limit: &Arc<Semaphore>, amount: usize) -> Result<OwnedSemaphore
 
 fn busy() -> ApiError {
     let detail = "this node is serving too many requests for records";
-    Problem::new(503, Busy, "Service Unavailable", detail, "try again in a moment").into()
+    ApiError::new(503, Busy, detail, "try again in a moment")
 }

@@ -1,6 +1,5 @@
 //! Inspects the archive and restores topics from it.
 
-use axum::http::StatusCode;
 use chronik_admin_types::v1::{
     ABANDON_TIMELINE, ARCHIVED_CLUSTERS, LIFT_FENCE, LogVerification, Object, PROMOTE, RESTORE,
     RESUME_ARCHIVING, RestoreRequest, RestoreResult, Role, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
@@ -67,7 +66,7 @@ async fn verify(call: Call, Names([topic, partition, from]): Names<3>) -> Result
     let partition = number(&partition, "a partition")?;
     let from = from.parse().ok().filter(|offset| *offset >= 0).ok_or_else(|| {
         let detail = "an offset must be a non-negative integer";
-        ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "start at 0")
+        ApiError::bad_request(detail, "start at 0")
     })?;
     Ok(call.archive.clone().verify_step(topic, partition, from, &call.caller).await?)
 }

@@ -2,7 +2,6 @@
 //! from there.
 
 use axum::extract::Query;
-use axum::http::StatusCode;
 use axum::http::request::Parts;
 use chronik_admin_types::v1::{
     ALTER_LINK, COMPARE_LINK, CREATE_LINK, DELETE_LINK, DESCRIBE_LINK, LIST_LINKS, LinkInfo,
@@ -115,7 +114,7 @@ async fn verify(
     // A client that expects an error for records that were not compared would take a partial result for a whole one.
     if filter::read::<VerificationQuery>(&call)?.partial == Some(false) {
         let hint = "omit the parameter, and check in the response which records were not compared";
-        return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, "partial cannot be 'false'", hint));
+        return Err(ApiError::bad_request("partial cannot be 'false'", hint));
     }
     Ok(call.links.clone().verify(&topic, request, &call.caller).await?)
 }

@@ -1,6 +1,5 @@
 //! Leaders and replicas of partitions, and their recovery after the loss of a majority.
 
-use axum::http::StatusCode;
 use axum::http::header::IF_MATCH;
 use axum::http::request::Parts;
 use chronik_admin_types::v1::{MOVE_REPLICAS, Object, RECOVER_PARTITIONS, TRANSFER_LEADER};
@@ -48,7 +47,7 @@ impl Parameters<2> for AtEpoch {
         let Some(epoch) = value.to_str().ok().and_then(|text| text.trim_matches('"').parse().ok()) else {
             let detail = "If-Match is not a leader epoch";
             let hint = "send the partition's leader_epoch in quotes, such as If-Match: \"5\"";
-            return Err(ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, hint));
+            return Err(ApiError::bad_request(detail, hint));
         };
         Ok(Self(partition, Some(epoch)))
     }

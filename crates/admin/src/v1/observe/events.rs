@@ -4,7 +4,6 @@ use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::http::StatusCode;
 use axum::response::Response;
 use chronik_admin_types::v1::{
     AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, STREAM_EVENTS, TIMELINE, TimelinePage,
@@ -114,7 +113,7 @@ fn kind_named(name: &str) -> Result<EventKind, ApiError> {
     EventKind::deserialize(named).ok().filter(|kind| *kind != EventKind::Other || name == "other").ok_or_else(
         || {
             let detail = format!("there are no events of kind {name}");
-            ApiError::invalid_request(StatusCode::BAD_REQUEST, detail, "see EventKind in GET /admin/docs")
+            ApiError::bad_request(detail, "see EventKind in GET /admin/docs")
         },
     )
 }

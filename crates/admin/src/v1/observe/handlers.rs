@@ -153,7 +153,7 @@ async fn can_stop_nodes(call: Call, (): ()) -> Result<CanStopNodes, ApiError> {
     }
     if nodes.is_empty() {
         let hint = "add nodes=1,2 or rack=NAME";
-        return Err(Problem::new(400, NoNodes, "Bad Request", "no node is named", hint).into());
+        return Err(ApiError::new(400, NoNodes, "no node is named", hint));
     }
     views::can_stop_nodes(&snapshot, &nodes).map_err(|id| unknown(&id.to_string()))
 }
@@ -339,11 +339,7 @@ async fn raft_group(call: Call, Name(name): Name) -> Result<RaftView, ApiError> 
 
 fn cursor_gone() -> ApiError {
     let detail = "the item that the cursor refers to is no longer in the list";
-    ApiError::invalid_request(
-        StatusCode::BAD_REQUEST,
-        detail,
-        "request the first page again, without a cursor",
-    )
+    ApiError::bad_request(detail, "request the first page again, without a cursor")
 }
 
 fn unknown_node(id: &str, known: &[i32]) -> ApiError {
@@ -379,5 +375,5 @@ fn shown(text: &str) -> String {
 }
 
 fn not_found(code: ErrorCode, detail: String, hint: String) -> ApiError {
-    Problem::new(404, code, "Not Found", detail, hint).into()
+    ApiError::new(404, code, detail, hint)
 }

@@ -1,6 +1,6 @@
 //! Query parameters. Unknown ones are rejected, because a misspelt filter must not show everything.
 
-use axum::http::{StatusCode, Uri};
+use axum::http::Uri;
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::Problem;
 use chronik_util::nearest;
@@ -137,17 +137,9 @@ pub(super) fn check_consistency(query: &Query, snapshot: &ClusterSnapshot) -> Re
 
 pub(crate) fn bad(name: &str, value: &str, wanted: &str) -> ApiError {
     let value: String = value.chars().take(100).collect();
-    ApiError::invalid_request(
-        StatusCode::BAD_REQUEST,
-        format!("{name} cannot be '{value}'"),
-        format!("expected {wanted}"),
-    )
+    ApiError::bad_request(format!("{name} cannot be '{value}'"), format!("expected {wanted}"))
 }
 
 fn refused(detail: String, known: &[&str]) -> ApiError {
-    ApiError::invalid_request(
-        StatusCode::BAD_REQUEST,
-        detail,
-        format!("the parameters are {}", known.join(", ")),
-    )
+    ApiError::bad_request(detail, format!("the parameters are {}", known.join(", ")))
 }

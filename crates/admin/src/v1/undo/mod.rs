@@ -13,7 +13,6 @@ use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::ErrorCode::{HistoryUnavailable, UnknownAuditEntry};
-use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{ChangedValue, Object, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, Ids, Wanted};
@@ -107,7 +106,7 @@ async fn find(call: &Call, id: &str) -> Result<Change, ApiError> {
         _ => {
             let (detail, hint) =
                 ("the audit log cannot be read completely now", "see chronikctl health, and try again");
-            Err(Problem::new(503, HistoryUnavailable, "Service Unavailable", detail, hint).into())
+            Err(ApiError::new(503, HistoryUnavailable, detail, hint))
         }
     }
 }
@@ -124,5 +123,5 @@ fn unknown(principal: &Principal) -> ApiError {
             "chronikctl events -o json shows ids; undoing a change of ACLs requires the role admin",
         )
     };
-    Problem::new(404, UnknownAuditEntry, "Not Found", detail, hint).into()
+    ApiError::new(404, UnknownAuditEntry, detail, hint)
 }
