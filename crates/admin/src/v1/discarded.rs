@@ -25,12 +25,8 @@ pub(super) fn routes() -> Vec<Route> {
         Route::change(&REDELIVER, async |call, Name(group), request| {
             require_topics(&call, &group, request.filter.topic.as_ref().map(slice::from_ref)).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record_effects(
-                    call.consumer_groups.redeliver(group, request, &call.caller),
-                    redelivered_records,
-                )
-                .await
+            let change = call.consumer_groups.redeliver(group, request, &call.caller);
+            audit.record_effects(change, redelivered_records).await
         }),
         Route::change(&REDELIVER_OFFSETS, redeliver_offsets),
         Route::change(&REDELIVER_LETTERS, async |call, Name(group), request| {

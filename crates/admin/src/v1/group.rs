@@ -23,51 +23,30 @@ pub(super) fn routes() -> Vec<Route> {
         }),
         Route::change(&DELETE_GROUP, async |call, Name(group), _| {
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record(call.consumer_groups.delete_group(
-                    group,
-                    call.dry_run,
-                    &call.caller,
-                    &call.consequences,
-                ))
-                .await
+            let change =
+                call.consumer_groups.delete_group(group, call.dry_run, &call.caller, &call.consequences);
+            audit.record(change).await
         }),
         Route::change(&RESET_OFFSETS, async |call, Name(group), request| {
             require_topics(&call, &group, request.topics.as_deref()).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record_values(
-                    call.consumer_groups.reset_offsets(group, request, &call.caller, &call.consequences),
-                    offsets,
-                )
-                .await
+            let change = call.consumer_groups.reset_offsets(group, request, &call.caller, &call.consequences);
+            audit.record_values(change, offsets).await
         }),
         Route::change(&COPY_OFFSETS, async |call, Name(group), request| {
             call.caller.require(Operation::Describe, ResourceType::Group, &request.source)?;
             require_topics(&call, &request.source, request.topics.as_deref()).await?;
             let source = new_value("source", request.source.clone());
             let audit = call.audit(Object::Group(group.clone())).with_value(source);
-            audit
-                .record_values(
-                    call.consumer_groups.copy_offsets(group, request, &call.caller, &call.consequences),
-                    offsets,
-                )
-                .await
+            let change = call.consumer_groups.copy_offsets(group, request, &call.caller, &call.consequences);
+            audit.record_values(change, offsets).await
         }),
         Route::change(&DELETE_OFFSETS, async |call, Name(group), request| {
             require_topics(&call, &group, Some(slice::from_ref(&request.topic))).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record_values(
-                    call.consumer_groups.delete_topic_offsets(
-                        group,
-                        request,
-                        &call.caller,
-                        &call.consequences,
-                    ),
-                    deleted_offsets,
-                )
-                .await
+            let change =
+                call.consumer_groups.delete_topic_offsets(group, request, &call.caller, &call.consequences);
+            audit.record_values(change, deleted_offsets).await
         }),
     ]
 }

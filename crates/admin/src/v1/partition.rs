@@ -16,16 +16,9 @@ pub(super) fn routes() -> Vec<Route> {
         }),
         Route::change(&MOVE_REPLICAS, async |call, AtEpoch(Partition(topic, index), epoch), request| {
             let audit = call.audit(Object::Partition(topic.clone(), index));
-            audit
-                .record_operation(call.placement.move_replicas(
-                    &topic,
-                    index,
-                    epoch,
-                    request,
-                    &call.caller,
-                    &call.consequences,
-                ))
-                .await
+            let change =
+                call.placement.move_replicas(&topic, index, epoch, request, &call.caller, &call.consequences);
+            audit.record_operation(change).await
         }),
         Route::change(&RECOVER_PARTITIONS, async |call, (), request| {
             let lost = request.lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");

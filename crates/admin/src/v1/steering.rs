@@ -34,28 +34,21 @@ pub(super) fn routes() -> Vec<Route> {
         Route::change(&SKIP_RECORDS, async |call, Name(group), request| {
             require_topics(&call, &group, request.topic.as_ref().map(slice::from_ref)).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record_values(
-                    call.consumer_groups.skip(
-                        &call.record_access,
-                        group,
-                        request,
-                        &call.caller,
-                        &call.consequences,
-                    ),
-                    offsets,
-                )
-                .await
+            let change = call.consumer_groups.skip(
+                &call.record_access,
+                group,
+                request,
+                &call.caller,
+                &call.consequences,
+            );
+            audit.record_values(change, offsets).await
         }),
         Route::change(&RESET_LIVE_OFFSETS, async |call, Name(group), request| {
             require_topics(&call, &group, request.topics.as_deref()).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            audit
-                .record_values(
-                    call.consumer_groups.reset_live_offsets(group, request, &call.caller, &call.consequences),
-                    offsets,
-                )
-                .await
+            let change =
+                call.consumer_groups.reset_live_offsets(group, request, &call.caller, &call.consequences);
+            audit.record_values(change, offsets).await
         }),
     ]
 }

@@ -28,19 +28,15 @@ pub(super) fn routes() -> Vec<Route> {
             let partitions = request.partitions.map(|_| "partitions".to_owned());
             let set = request.config.keys().cloned().chain(partitions).collect();
             let audit = call.audit(Object::Topic(topic.clone())).sets(set);
-            audit
-                .record(call.topic_changes.alter_topic(topic, request, &call.caller, &call.consequences))
-                .await
+            let change = call.topic_changes.alter_topic(topic, request, &call.caller, &call.consequences);
+            audit.record(change).await
         }),
         Route::change(&DELETE_TOPIC, async |call, Name(topic), request| {
             topics::require_deletion(&call.caller, &topic)?;
             let audit = call.audit(Object::Topic(topic.clone()));
             // The number of deleted records is recorded too. It is not in the metadata.
-            audit
-                .record_values(call.topic_changes.delete_topic(topic, request, &call.caller), |it| {
-                    it.changes.clone()
-                })
-                .await
+            let change = call.topic_changes.delete_topic(topic, request, &call.caller);
+            audit.record_values(change, |it| it.changes.clone()).await
         }),
         Route::read(&DELETED_TOPICS, async |call, ()| {
             let mut deleted = call.topic_changes.deleted_topics();
