@@ -45,20 +45,14 @@ async fn debug_bundle(server: &Server) -> DebugBundle {
     let storage = server.status.storage().await.map_err(|error| problems.push(problem(error))).ok();
     let metrics = text_of_metrics(server, Audience::Unlimited).await;
     let metrics = metrics.map_err(|error| problems.push(error.into_problem())).unwrap_or_default();
-    let changes = Wanted {
+    let newest = |fits: fn(&Entry) -> bool| Wanted {
         since_ms: None,
         until_ms: None,
         limit: ENTRIES + 1,
-        fits: Box::new(|entry| matches!(entry, Entry::Change(_))),
+        fits: Box::new(fits),
     };
-    let mut changes = server.history.recall(changes).await;
-    let events = Wanted {
-        since_ms: None,
-        until_ms: None,
-        limit: ENTRIES + 1,
-        fits: Box::new(|entry| matches!(entry, Entry::Event(_))),
-    };
-    let mut happened = server.history.recall(events).await;
+    let mut changes = server.history.recall(newest(|entry| matches!(entry, Entry::Change(_)))).await;
+    let mut happened = server.history.recall(newest(|entry| matches!(entry, Entry::Event(_)))).await;
     if !changes.is_current || !happened.is_current {
         let detail =
             "the cluster's history is unavailable, so the audit log and the events may be incomplete";
