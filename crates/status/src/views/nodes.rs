@@ -23,12 +23,12 @@ struct Share {
 pub fn nodes(snapshot: &ClusterSnapshot) -> Vec<NodeView> {
     let shares = shares(snapshot);
     let nothing = Share::default();
-    let registered = snapshot
-        .image
-        .brokers()
-        .values()
-        .map(|broker| member(snapshot, broker, shares.get(&broker.id).unwrap_or(&nothing)));
-    let invited = snapshot.image.invited().iter().map(|(id, endpoints)| invited_node(*id, endpoints));
+    let registered = snapshot.image.brokers().values().map(|broker| {
+        let share = shares.get(&broker.id).unwrap_or(&nothing);
+        node(snapshot, broker.id, &broker.endpoints, Some(broker), share)
+    });
+    let invited =
+        snapshot.image.invited().iter().map(|(id, endpoints)| node(snapshot, *id, endpoints, None, &nothing));
     let mut nodes: Vec<NodeView> = registered.chain(invited).collect();
     nodes.sort_by_key(|node| node.node_id);
     nodes
@@ -56,26 +56,37 @@ fn shares(snapshot: &ClusterSnapshot) -> HashMap<BrokerId, Share> {
     shares
 }
 
-fn member(snapshot: &ClusterSnapshot, broker: &Broker, share: &Share) -> NodeView {
-    let reported = snapshot.reports.get(&broker.id);
+/// Describes a node. One that is only invited has no `broker`, and only its addresses are known.
+fn node(
+    snapshot: &ClusterSnapshot,
+    id: BrokerId,
+    endpoints: &Endpoints,
+    broker: Option<&Broker>,
+    share: &Share,
+) -> NodeView {
+    let reported = broker.and(snapshot.reports.get(&id));
     let report = reported.map(|known| &known.node);
-    let Endpoints { kafka, wal, raft, admin } = broker.endpoints.clone();
+    let Endpoints { kafka, wal, raft, admin } = endpoints.clone();
     NodeView {
-        node_id: broker.id,
-        state: if broker.draining { NodeState::Draining } else { NodeState::Active },
-        drained: broker.drained,
-        alive: snapshot.alive.contains(&broker.id),
-        role: Some(match () {
-            () if snapshot.leader == Some(broker.id) => Role::Leader,
-            () if snapshot.metadata_voters.contains(&broker.id) => Role::Follower,
+        node_id: id,
+        state: match broker {
+            None => NodeState::Invited,
+            Some(broker) if broker.draining => NodeState::Draining,
+            Some(_) => NodeState::Active,
+        },
+        drained: broker.is_some_and(|broker| broker.drained),
+        alive: broker.is_some() && snapshot.alive.contains(&id),
+        role: broker.map(|_| match () {
+            () if snapshot.leader == Some(id) => Role::Leader,
+            () if snapshot.metadata_voters.contains(&id) => Role::Follower,
             () => Role::Learner,
         }),
         kafka,
         wal,
         raft,
         admin: Some(admin),
-        rack: broker.rack.clone(),
-        version: broker.version.clone(),
+        rack: broker.and_then(|broker| broker.rack.clone()),
+        version: broker.map(|broker| broker.version.clone()).unwrap_or_default(),
         leaders: share.leaders,
         replicas: share.replicas,
         preferred: share.preferred,
@@ -85,58 +96,18 @@ fn member(snapshot: &ClusterSnapshot, broker: &Broker, share: &Share) -> NodeVie
         disk_free_bytes: report.and_then(|s| s.disk_free),
         disk_total_bytes: report.and_then(|s| s.disk_total),
         memory_bytes: report.and_then(|s| s.memory),
-        cpu_percent: snapshot.rates.cpu_percent.get(&broker.id).copied(),
+        cpu_percent: broker.and(snapshot.rates.cpu_percent.get(&id)).copied(),
         cores: report.and_then(|s| s.cores),
         memory_total_bytes: report.and_then(|s| s.memory_total),
         uptime_seconds: report.map(|s| s.uptime_ms / 1000),
-        clock_offset_ms: reported.filter(|_| broker.id != snapshot.me).map(|known| known.clock_offset_ms),
+        clock_offset_ms: reported.filter(|_| id != snapshot.me).map(|known| known.clock_offset_ms),
         bytes_in_per_second: report.map(|_| share.flow.bytes),
         records_in_per_second: report.map(|_| share.flow.records),
-        bytes_out_per_second: snapshot.rates.bytes_out.get(&broker.id).copied(),
+        bytes_out_per_second: broker.and(snapshot.rates.bytes_out.get(&id)).copied(),
         produce_p50_us: report.and_then(|s| s.produce_p50_us),
         produce_p99_us: report.and_then(|s| s.produce_p99_us),
         commit_p99_us: report.and_then(|s| s.commit_p99_us),
         fsync_p99_us: report.and_then(|s| s.fsync_p99_us),
         certificate_expires_ms: report.and_then(|s| s.certificate_expires_ms),
-    }
-}
-
-/// A node that has been invited but has not joined yet.
-fn invited_node(id: BrokerId, endpoints: &Endpoints) -> NodeView {
-    let Endpoints { kafka, wal, raft, admin } = endpoints.clone();
-    NodeView {
-        node_id: id,
-        state: NodeState::Invited,
-        drained: false,
-        alive: false,
-        role: None,
-        kafka,
-        wal,
-        raft,
-        admin: Some(admin),
-        rack: None,
-        version: String::new(),
-        leaders: 0,
-        replicas: 0,
-        preferred: 0,
-        out_of_sync: 0,
-        log_bytes: None,
-        wal_bytes: None,
-        disk_free_bytes: None,
-        disk_total_bytes: None,
-        memory_bytes: None,
-        cpu_percent: None,
-        cores: None,
-        memory_total_bytes: None,
-        uptime_seconds: None,
-        clock_offset_ms: None,
-        bytes_in_per_second: None,
-        records_in_per_second: None,
-        bytes_out_per_second: None,
-        produce_p50_us: None,
-        produce_p99_us: None,
-        commit_p99_us: None,
-        fsync_p99_us: None,
-        certificate_expires_ms: None,
     }
 }
