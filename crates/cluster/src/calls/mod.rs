@@ -158,49 +158,7 @@ impl Method {
             Self::ProposeMetadata | Self::HandOver | Self::Relay | Self::ReadIndex | Self::Clock => {
                 Class::Control
             }
-            Self::Produce
-            | Self::ListOffset
-            | Self::RecordOffsets
-            | Self::ReadRecords
-            | Self::ShareState
-            | Self::ShareLocks
-            | Self::ShareAcknowledge
-            | Self::DeleteRecords
-            | Self::UndeleteRecords
-            | Self::LogMarks
-            | Self::UndoDeletions
-            | Self::Report
-            | Self::DiskUsage
-            | Self::Usage
-            | Self::Groups
-            | Self::Survey
-            | Self::Admin
-            | Self::Vouch
-            | Self::Logs
-            | Self::Fingerprints
-            | Self::History
-            | Self::Past
-            | Self::Traffic
-            | Self::Clients
-            | Self::Echo
-            | Self::Scrub
-            | Self::Scrubbed
-            | Self::Cleaned
-            | Self::Link
-            | Self::Fence
-            | Self::BatchChecksums
-            | Self::ArchivedOffsets
-            | Self::RelistArchive
-            | Self::FlushArchive
-            | Self::Register
-            | Self::WriteMarkers
-            | Self::Unfinished
-            | Self::AbortTransaction
-            | Self::TransactionOutcomes
-            | Self::SurvivingMarkers
-            | Self::CompareMarkers
-            | Self::Rewinds
-            | Self::Effect => Class::Bulk,
+            _ => Class::Bulk,
         }
     }
 }
