@@ -4,6 +4,7 @@
 //!
 //! Must never: write a command to the log that a registered broker may not know.
 
+use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,7 +12,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use chronik_util::retry::Backoff;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::error;
 
@@ -87,47 +87,25 @@ const STALL_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a request waits at a node that is cut off. The other nodes may be able to serve its client.
 const CUT_OFF_PATIENCE: Duration = Duration::from_secs(2);
 
+/// The newest image and its changes are read from the state.
+impl Deref for MetadataLog {
+    type Target = MetadataState;
+
+    fn deref(&self) -> &MetadataState {
+        &self.state
+    }
+}
+
 impl MetadataLog {
     /// The log of a metadata group that `groups` runs with this state.
     pub fn new(state: Arc<MetadataState>, groups: Groups, liveness: Liveness, caller: Caller) -> Self {
         Self { state, groups, liveness, caller, has_started: Arc::default() }
     }
 
-    /// Returns the newest image.
-    pub fn image(&self) -> Arc<MetadataImage> {
-        self.state.image()
-    }
-
-    /// Returns the newest image, with the term and index of the last entry that this node has applied.
-    pub fn image_with_position(&self) -> (Arc<MetadataImage>, (u64, u64)) {
-        self.state.image_with_position()
-    }
-
     /// To be called once the node has read its log at the start: forgets the deletions in that log, which may be old.
     pub fn has_started(&self) {
         self.state.forget_deletions();
         self.has_started.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether a topic that is missing in the image was deleted in the last ten minutes, as far as this node knows.
-    pub fn was_deleted_lately(&self, topic: &str) -> bool {
-        self.state.was_deleted_lately(topic)
-    }
-
-    /// Returns a receiver that sees a new value after each change of the image.
-    pub fn changes(&self) -> watch::Receiver<u64> {
-        self.state.changes()
-    }
-
-    /// Returns a counter that changes with each change of the image.
-    pub fn generation(&self) -> u64 {
-        self.state.generation()
-    }
-
-    /// Waits until the log has an entry that this node does not know. Returns what it is, and what the
-    /// operator has to do. The node must then be stopped, because its metadata is out of date permanently.
-    pub async fn lost(&self) -> String {
-        self.state.lost().await
     }
 
     /// Returns the broker that leads the metadata group now. Also `None` while this node does not hear a majority of

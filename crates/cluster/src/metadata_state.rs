@@ -64,7 +64,7 @@ impl MetadataState {
     }
 
     /// Returns the newest image, with the term and index of the last entry that was applied.
-    pub(super) fn image_with_position(&self) -> (Arc<MetadataImage>, (u64, u64)) {
+    pub fn image_with_position(&self) -> (Arc<MetadataImage>, (u64, u64)) {
         let applied = self.applying.lock();
         (self.image(), *applied)
     }
@@ -74,9 +74,9 @@ impl MetadataState {
         self.deleted.forget();
     }
 
-    /// Whether a topic of this name was deleted a short while ago, as far as this node knows. Only meaningful for a
-    /// topic that is missing in the image.
-    pub(super) fn was_deleted_lately(&self, topic: &str) -> bool {
+    /// Whether a topic of this name was deleted in the last ten minutes, as far as this node knows. Only meaningful
+    /// for a topic that is missing in the image.
+    pub fn was_deleted_lately(&self, topic: &str) -> bool {
         self.deleted.has(topic, Instant::now())
     }
 
@@ -86,13 +86,13 @@ impl MetadataState {
     }
 
     /// Returns a counter that changes with each change of the image.
-    pub(super) fn generation(&self) -> u64 {
+    pub fn generation(&self) -> u64 {
         *self.version.borrow()
     }
 
     /// Waits until the log has an entry that this node does not know. Returns what it is, and what the
-    /// operator has to do. From then on, the image is out of date permanently.
-    pub(super) async fn lost(&self) -> String {
+    /// operator has to do. The node must then be stopped, because its image is out of date permanently.
+    pub async fn lost(&self) -> String {
         let mut lost = self.lost.subscribe();
         let why = lost.wait_for(Option::is_some).await.ok().and_then(|why| why.clone());
         why.unwrap_or_default()

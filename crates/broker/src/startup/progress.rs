@@ -86,7 +86,7 @@ impl Progress {
 
     fn image(&self) -> Option<Arc<MetadataImage>> {
         let state = self.state.lock();
-        state.metadata.as_ref().map(MetadataLog::image).or_else(|| state.stored_image.clone())
+        state.metadata.as_ref().map(|metadata| metadata.image()).or_else(|| state.stored_image.clone())
     }
 
     /// Updates the states of the nodes.
