@@ -17,9 +17,9 @@ use tracing::warn;
 
 use super::MetadataLog;
 use super::address_book::{AddressBook, peer_address};
-use super::discovery::{Discovery, MAX_ADDRESSES};
-use super::join_secret::{JoinSecret, Request};
-use super::wait_reasons::WaitReasons;
+use super::discovery::MAX_ADDRESSES;
+use super::join_secret::Request;
+use super::joining::JoiningNode;
 
 /// The pause between two rounds of announcements doubles from the first to the last of these.
 const MIN_PAUSE: Duration = Duration::from_millis(200);
@@ -27,24 +27,18 @@ const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 /// The task that announces this node's addresses.
 pub struct Announcer {
+    /// This node, with its means to reach the others. Its wait reasons receive the rejections.
+    pub node: JoiningNode,
     /// What it announces.
     pub announcement: Announcement,
     /// The Raft addresses of the other nodes in the configuration.
     pub configured: BTreeSet<String>,
-    /// The DNS name of the cluster, if it has one.
-    pub discovery: Option<Discovery>,
-    /// Proves that this node may change its address.
-    pub secret: JoinSecret,
-    /// Opens the connections.
-    pub dialer: Dialer,
     /// The addresses of the other nodes.
     pub addresses: AddressBook,
     /// This node's metadata.
     pub metadata: MetadataLog,
     /// Which nodes are reachable.
     pub liveness: Liveness,
-    /// Receives the rejections.
-    pub wait_reasons: WaitReasons,
 }
 
 impl Announcer {
@@ -58,7 +52,7 @@ impl Announcer {
                 for (peer, outcome) in self.announce_to_all(std::mem::take(&mut suggested)).await {
                     match outcome {
                         AnnounceOutcome::Accepted(known) => {
-                            self.wait_reasons.remove(peer);
+                            self.node.wait_reasons.remove(peer);
                             suggested.extend(known.into_iter().take(MAX_ADDRESSES));
                         }
                         AnnounceOutcome::Retired(reason) => self.liveness.retired(peer, &reason),
@@ -66,7 +60,7 @@ impl Announcer {
                         AnnounceOutcome::Duplicate(reason) if !self.is_established() => return reason,
                         AnnounceOutcome::Duplicate(reason) | AnnounceOutcome::Rejected(reason) => {
                             let reason = format!("this node's address was not accepted: {reason}");
-                            if self.wait_reasons.record(peer, &reason) {
+                            if self.node.wait_reasons.record(peer, &reason) {
                                 warn!(peer, "{reason}");
                             }
                         }
@@ -105,17 +99,17 @@ impl Announcer {
         targets.extend(members.into_values().map(|address| address.raft));
         targets.remove(&self.announcement.address.raft);
         let discovered = async {
-            let Some(discovery) = &self.discovery else { return Vec::new() };
+            let Some(discovery) = &self.node.discovery else { return Vec::new() };
             // Without DNS, the other addresses may still be right.
             let addresses = discovery.addresses().await.unwrap_or_default();
-            self.announce_to(&discovery.dialer(&self.dialer), &addresses).await
+            self.announce_to(&discovery.dialer(&self.node.dialer), &addresses).await
         };
-        let (known, discovered) = join(self.announce_to(&self.dialer, &targets), discovered).await;
+        let (known, discovered) = join(self.announce_to(&self.node.dialer, &targets), discovered).await;
         [known, discovered].concat()
     }
 
     async fn announce_to(&self, dialer: &Dialer, targets: &BTreeSet<String>) -> Vec<(i32, AnnounceOutcome)> {
-        let proof = self.secret.prove(Request::Announce(&self.announcement));
+        let proof = self.node.secret.prove(Request::Announce(&self.announcement));
         let requests =
             targets.iter().map(|target| announce(dialer, target, &self.announcement, proof.clone()));
         join_all(requests).await.into_iter().flatten().collect()

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use chronik_metadata::{Broker, BrokerId, Command, MIN_SERVING_LEVEL, MetadataImage};
-use chronik_raft::transport::hello::{self, InitialVoter};
+use chronik_raft::transport::hello;
 use chronik_util::UPGRADE_REMEDY;
 use futures::future::join_all;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -74,7 +74,7 @@ async fn try_raise(me: &JoiningNode, metadata: &MetadataLog) -> Result<(), Strin
 
 /// Returns the broker's id if it responds, and lacks the level.
 async fn running_old_version(me: &JoiningNode, broker: &Broker) -> Option<BrokerId> {
-    let sender = InitialVoter { id: me.id, directory_id: me.directory_id };
+    let sender = me.as_initial_voter();
     let peer = hello::query(&me.dialer, &broker.endpoints.raft.to_string(), sender).await.ok()?;
     (peer.directory_id == broker.directory_id && peer.levels.newest < MIN_SERVING_LEVEL).then_some(broker.id)
 }

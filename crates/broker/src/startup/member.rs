@@ -218,23 +218,20 @@ impl Member {
     }
 
     fn start_announcer(&self, config: &NodeConfig, metadata: &MetadataLog, tasks: &Tasks) -> Duplicate {
-        let JoiningNode { id, directory_id, endpoints, discovery, secret, dialer, .. } = self.me.clone();
+        let JoiningNode { id, directory_id, ref endpoints, .. } = self.me;
         let cluster_id = self.identity.cluster_id.clone();
         let announcer = Announcer {
             announcement: Announcement {
                 cluster_id,
                 node_id: id,
                 directory_id,
-                address: peer_address(&endpoints),
+                address: peer_address(endpoints),
             },
             configured: configured_peers(config).into_values().map(|address| address.raft).collect(),
-            discovery,
-            secret,
-            dialer,
+            node: self.me.clone(),
             addresses: self.admission.addresses().clone(),
             metadata: metadata.clone(),
             liveness: self.liveness.clone(),
-            wait_reasons: self.me.wait_reasons.clone(),
         };
         let (report, reported) = oneshot::channel();
         let announcing = announcer.run().map(|reason| drop(report.send(reason)));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chronik_cluster::joining::JoiningNode;
 use chronik_metadata::{BrokerId, MIN_SERVING_LEVEL};
-use chronik_raft::transport::hello::{self, HelloError, InitialVoter};
+use chronik_raft::transport::hello::{self, HelloError};
 use chronik_status::views::starting::{Absence, NodeState};
 use futures::future::{join, join_all};
 
@@ -15,7 +15,7 @@ pub(super) async fn peer_states(
     cluster_id: &str,
     addresses: &[(BrokerId, String)],
 ) -> BTreeMap<BrokerId, NodeState> {
-    let me = InitialVoter { id: node.id, directory_id: node.directory_id };
+    let me = node.as_initial_voter();
     let known = join_all(addresses.iter().map(|(_, address)| hello::query(&node.dialer, address, me)));
     let discovered = async {
         let Some(discovery) = &node.discovery else { return Vec::new() };

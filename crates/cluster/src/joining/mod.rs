@@ -154,7 +154,8 @@ pub async fn enter(
 type PeerAddresses = BTreeMap<i32, String>;
 
 impl JoiningNode {
-    fn as_initial_voter(&self) -> InitialVoter {
+    /// Returns the id and the data directory by which this node introduces itself.
+    pub fn as_initial_voter(&self) -> InitialVoter {
         InitialVoter { id: self.id, directory_id: self.directory_id }
     }
 
