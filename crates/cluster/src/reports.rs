@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
+use chronik_metadata::named_nodes;
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -127,10 +128,7 @@ impl Reports {
         let describe = |nodes: &[BrokerId], one: &str, several: &str| match nodes {
             [] => None,
             [node] => Some(format!("node {node} {one}")),
-            nodes => {
-                let ids: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-                Some(format!("nodes {} {several}", ids.join(", ")))
-            }
+            nodes => Some(format!("{} {several}", named_nodes(nodes))),
         };
         let silent = describe(
             &self.silent,

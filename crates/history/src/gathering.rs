@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::{Event, EventKind, Object, ranges};
 use chronik_metadata::BrokerId;
+use chronik_metadata::named_nodes;
 
 use super::changes::Changes;
 use super::recorder::Ids;
@@ -258,7 +259,7 @@ impl Gathered {
 
 /// Describes the change for people. `what` is one partition or a number of them.
 fn message(kind: EventKind, what: &str, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
-    let (lost, has) = (nodes(from), nodes(to));
+    let [lost, has] = [from, to].map(|ids| named_nodes(&Vec::from_iter(ids.iter().copied())));
     match kind {
         EventKind::LeaderLost => format!("{what}: no leader after losing {lost}"),
         EventKind::LeaderChanged if from == to => format!("{what}: {has} elected again"),
@@ -268,11 +269,6 @@ fn message(kind: EventKind, what: &str, from: &BTreeSet<BrokerId>, to: &BTreeSet
         EventKind::MoveStarted => format!("{what}: moving to {has}"),
         _ => format!("{what}: moved to {has}"),
     }
-}
-
-fn nodes(ids: &BTreeSet<BrokerId>) -> String {
-    let list = ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    format!("node{} {list}", if ids.len() == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]

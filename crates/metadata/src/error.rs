@@ -368,3 +368,8 @@ fn upgrade_hint(behind: &[BrokerId]) -> String {
 pub fn listed(ids: &[BrokerId]) -> String {
     ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
+
+/// Names nodes in messages: `node 1`, `nodes 1, 2`.
+pub fn named_nodes(ids: &[BrokerId]) -> String {
+    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, listed(ids))
+}

@@ -50,7 +50,7 @@ pub use broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Standi
 pub use command::{Assignment, Command, MoveRequest, Outcome, RecoverRequest};
 pub use deleted::{DeletedTopic, KeptGroups};
 pub use erasure::{Erasure, TopicTombstone};
-pub use error::{MetadataError, listed};
+pub use error::{MetadataError, listed, named_nodes};
 pub use evictions::ConsumerEviction;
 pub use group_config::group_overrides;
 pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};

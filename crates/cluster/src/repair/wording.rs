@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use chronik_metadata::{BrokerId, listed};
+use chronik_metadata::BrokerId;
+use chronik_metadata::named_nodes;
 use chronik_planner::relocation::{Obstacle, Relocations};
 use chronik_util::units::{bytes, count, duration};
 
@@ -25,10 +26,6 @@ fn action(&Task { node, kind, .. }: &Task, replicas: Option<usize>) -> String {
         Kind::Spread => format!("spreading {replicas} over the racks"),
         Kind::Balance => format!("moving {replicas} to node {node}"),
     }
-}
-
-fn nodes(ids: &[BrokerId]) -> String {
-    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, listed(ids))
 }
 
 /// An operator ends the wait of a rebuild that is due by removing its node. Until then, the node may still return.
@@ -54,7 +51,7 @@ pub(super) fn guard(guard: &Guard, task: &Task) -> (String, String) {
             next,
         ),
         Guard::Missing(ids) => {
-            (format!("{} {} missing", nodes(ids), if ids.len() == 1 { "is" } else { "are" }), next)
+            (format!("{} {} missing", named_nodes(ids), if ids.len() == 1 { "is" } else { "are" }), next)
         }
         Guard::Operation(id) => (format!("operation {id} is running"), format!("operation show {id}")),
         Guard::Unstable => ("the node has not been stable for repair_after_ms".into(), describe),
@@ -118,7 +115,7 @@ pub(super) fn started(task: &Task, plan: &Relocations, facts: &Facts) -> String 
         "started {}: {evidence}; copying {} to {}",
         action(task, Some(plan.moves.len())),
         bytes(plan.moves.iter().map(|m| m.bytes).sum()),
-        nodes(&Vec::from_iter(destinations))
+        named_nodes(&Vec::from_iter(destinations))
     )
 }
 

@@ -9,7 +9,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{Affected, FindingCode, HealthReport, Verdict};
-use chronik_metadata::{BrokerId, listed};
+use chronik_metadata::BrokerId;
+use chronik_metadata::named_nodes;
 use chronik_util::UPGRADE_REMEDY;
 
 use super::health::Findings;
@@ -64,7 +65,7 @@ pub enum Absence {
 
 impl Absence {
     fn remedy(self, nodes: &[BrokerId]) -> String {
-        let nodes = named(nodes);
+        let nodes = named_nodes(nodes);
         match self {
             Self::Empty => format!(
                 "The data directory is empty on {nodes}: if a volume is not mounted, stop its node and mount it first"
@@ -148,7 +149,7 @@ fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
     if !too_old.is_empty() {
         return vec![format!(
             "A version before 2.6 runs on {}: {UPGRADE_REMEDY}; see upgrade.md",
-            named(&too_old)
+            named_nodes(&too_old)
         )];
     }
     if !marked.is_empty() {
@@ -156,7 +157,7 @@ fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
             "The data directory is marked as a snapshot on {}. If all nodes were restored, stop each unmarked one, run \
              `chronik-server mark-restored` on it (`mark-cloned` in a clone), and start it. Otherwise remove the marks \
              with --cancel; see snapshots.md",
-            named(&marked)
+            named_nodes(&marked)
         )];
     }
     let Some((_, _, Reverse(newest))) = newest else { return Vec::new() };
@@ -166,7 +167,7 @@ fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
             "Acknowledged writes were lost on {}, which only a majority of intact metadata voters can rebuild. If all \
              nodes were restored from snapshots, stop each, run `chronik-server mark-restored` on it (`mark-cloned` \
              in a clone), and start it; see snapshots.md",
-            named(&outdated)
+            named_nodes(&outdated)
         ));
     }
     if !advice.is_empty() {
@@ -177,10 +178,6 @@ fn advice(nodes: &BTreeMap<BrokerId, NodeState>) -> Vec<String> {
         ));
     }
     advice
-}
-
-fn named(nodes: &[BrokerId]) -> String {
-    format!("{} {}", if nodes.len() == 1 { "node" } else { "nodes" }, listed(nodes))
 }
 
 #[cfg(test)]
