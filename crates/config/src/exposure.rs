@@ -9,6 +9,7 @@ use chronik_util::HostPort;
 use super::addresses::is_loopback;
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::Origin;
+use super::settings;
 use super::{Formation, KafkaListener, NodeConfig, TlsFiles};
 
 /// A port with less protection than it could have.
@@ -38,7 +39,7 @@ impl fmt::Display for OpenPort {
 impl NodeConfig {
     /// Returns the open ports; none if `insecure` says that they are intended.
     pub fn open_ports(&self) -> Vec<OpenPort> {
-        if self.insecure {
+        if self.get(&settings::INSECURE) {
             return Vec::new();
         }
         let for_clients = self.kafka_listeners().into_iter().map(|listener| {
@@ -76,7 +77,7 @@ impl NodeConfig {
 
     /// Returns an error for each open port that reveals credentials, or bypasses logins and ACLs.
     pub(super) fn exposure_errors(&self) -> Vec<ConfigError> {
-        if self.insecure {
+        if self.get(&settings::INSECURE) {
             return Vec::new();
         }
         let listeners = self.kafka_listeners();

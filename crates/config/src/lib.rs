@@ -129,9 +129,6 @@ pub struct NodeConfig {
     pub kafka_protection: Protection,
     /// Listeners for Kafka clients beside the one at `bind.kafka`.
     pub further_listeners: Vec<KafkaListener>,
-    /// How long the authentication of a Kafka client is valid before the client has to log in again; `None`:
-    /// until it disconnects.
-    pub connections_max_reauth: Option<Duration>,
     /// How the node finds its cluster.
     pub formation: Formation,
     /// A follower that has not heard from its leader for this long starts an election.
@@ -140,18 +137,10 @@ pub struct NodeConfig {
     pub heartbeat_interval: Duration,
     /// How long a partition may be idle before its Raft group is quiesced.
     pub sleep_after: Duration,
-    /// A follower that has been behind for longer than this is not in sync.
-    pub replica_lag_time_max: Duration,
-    /// Number of partitions of topics that are created without one.
-    pub num_partitions: i32,
-    /// Whether a topic that does not exist is created when a client asks for it.
-    pub auto_create_topics: bool,
     /// The largest record batch, in bytes, of topics without an override.
     pub message_max_bytes: i32,
     /// Number of partitions with which `__consumer_offsets` and `__transaction_state` are created.
     pub offsets_topic_partitions: i32,
-    /// The greatest `transaction.timeout.ms` that a producer may ask for.
-    pub transaction_max_timeout_ms: i32,
     /// How long committed offsets are kept after their group has stopped using them.
     pub offsets_retention: Duration,
     /// How long an empty group waits for more members before its first rebalance.
@@ -176,9 +165,6 @@ pub struct NodeConfig {
     pub admin_tls: Option<TlsFiles>,
     /// How nodes use TLS to each other; `None`: they do not.
     pub node_tls: Option<NodeTlsConfig>,
-    /// Whether ports without TLS or authentication are intended, so that the node does not warn about them, and
-    /// starts with them despite logins and ACLs.
-    pub insecure: bool,
     /// Not a setting, but for tests of upgrades: the node behaves like a build that knows no newer feature level of the
     /// metadata.
     pub newest_feature_level: Option<u32>,

@@ -135,8 +135,7 @@ impl NodeConfig {
         if !self.kafka_listeners().iter().all(KafkaListener::requires_login) {
             return self;
         }
-        let config = self.off_by_default(&settings::AUTO_CREATE_TOPICS, "default with a login");
-        Self { auto_create_topics: config.get(&settings::AUTO_CREATE_TOPICS), ..config }
+        self.off_by_default(&settings::AUTO_CREATE_TOPICS, "default with a login")
     }
 
     fn off_by_default(mut self, key: &Key<bool>, origin: &str) -> Self {
@@ -170,8 +169,6 @@ impl NodeConfig {
         }
         if config.origins.declared != self.origins.declared {
             config.upkeep = maintenance::resolve(&config.origins.declared);
-            config.num_partitions = config.get(&settings::NUM_PARTITIONS);
-            config.auto_create_topics = config.get(&settings::AUTO_CREATE_TOPICS);
         }
         (config, skipped)
     }
@@ -204,7 +201,9 @@ mod tests {
     #[test]
     fn topics_are_created_automatically_only_for_anonymous_clients_or_on_request() {
         let creates = |text: &str| {
-            started_with(&[("CHRONIK_CONFIG_TOML", text)]).with_strict_defaults().auto_create_topics
+            started_with(&[("CHRONIK_CONFIG_TOML", text)])
+                .with_strict_defaults()
+                .get(&settings::AUTO_CREATE_TOPICS)
         };
         let login = "[[listeners]]\nname = 'default'\nsasl = ['SCRAM-SHA-512']\n";
         let certificates = "[[listeners]]\nname = 'default'\n[listeners.tls]\ncert_file = 'a'\nkey_file = 'a'\nclient_ca_file = 'a'\n";

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
 use chronik_admin_types::v1::Object;
+use chronik_config::settings;
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use chronik_util::{concurrently, concurrently_by};
 use kafka_protocol::error::ResponseError;
@@ -167,8 +168,8 @@ impl Backend for Node {
     fn settings(&self) -> Settings {
         let config = self.context.live_config.get();
         Settings {
-            auto_create_topics: config.auto_create_topics,
-            num_partitions: config.num_partitions,
+            auto_create_topics: config.get(&settings::AUTO_CREATE_TOPICS),
+            num_partitions: config.get(&settings::NUM_PARTITIONS),
             ..Settings::default()
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use chronik_config::settings;
 use chronik_config::{Formation, NodeConfig};
 use chronik_node::base::tasks::Tasks;
 use chronik_util::{HostPort, VersionRange};
@@ -251,7 +252,7 @@ pub(super) fn timing(config: &NodeConfig) -> Timing {
         heartbeat: config.heartbeat_interval,
         sleep_after: config.sleep_after,
         election: config.election_timeout,
-        replica_lag_max: config.replica_lag_time_max,
+        replica_lag_max: config.get(&settings::REPLICA_LAG_TIME_MAX),
         catch_up_rate: config.upkeep.replica_move_rate.unwrap_or(0),
     }
 }

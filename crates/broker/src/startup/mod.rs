@@ -299,7 +299,7 @@ async fn serve_clients(
     let (config, resources) = (&node.context.config, node.context.resources);
     let connections = config.get(&settings::MAX_CONNECTIONS);
     let limits = chronik_kafka::Limits {
-        max_reauth: config.connections_max_reauth,
+        max_reauth: config.get(&settings::CONNECTIONS_MAX_REAUTH),
         max_connections_per_ip: Some(config.get(&settings::MAX_CONNECTIONS_PER_IP)).filter(|max| *max > 0),
         ..resources.kafka_limits(connections)
     };

@@ -57,7 +57,9 @@ impl NodeConfig {
     fn admin_port_protection(&self) -> AdminPort {
         if self.admin_tls.is_some() {
             AdminPort::Tls
-        } else if self.insecure || self.bind.admin.iter().all(|at| crate::addresses::is_loopback(&at.host)) {
+        } else if self.get(&settings::INSECURE)
+            || self.bind.admin.iter().all(|at| crate::addresses::is_loopback(&at.host))
+        {
             AdminPort::Private
         } else {
             AdminPort::Open

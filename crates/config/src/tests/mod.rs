@@ -169,7 +169,7 @@ fn the_cluster_form_founds_or_joins() {
 #[test]
 fn broker_settings_have_kafkas_names_and_defaults() {
     let config = from_file("");
-    assert_eq!((config.num_partitions, config.auto_create_topics), (1, true));
+    assert_eq!((config.get(&settings::NUM_PARTITIONS), config.get(&settings::AUTO_CREATE_TOPICS)), (1, true));
     assert_eq!((config.message_max_bytes, config.offsets_topic_partitions), (1_048_588, 50));
     assert_eq!(config.offsets_retention, Duration::from_hours(7 * 24));
     let config = from_file(
@@ -177,9 +177,9 @@ fn broker_settings_have_kafkas_names_and_defaults() {
          message_max_bytes = 1000\nreplica_lag_time_max_ms = 5000\noffsets_topic_num_partitions = 4\n\
          group_initial_rebalance_delay_ms = 0\noffsets_retention_minutes = 60\n",
     );
-    assert_eq!((config.rack.as_deref(), config.num_partitions), (Some("a"), 3));
-    assert_eq!((config.auto_create_topics, config.message_max_bytes), (false, 1000));
-    assert_eq!(config.replica_lag_time_max, Duration::from_secs(5));
+    assert_eq!((config.rack.as_deref(), config.get(&settings::NUM_PARTITIONS)), (Some("a"), 3));
+    assert_eq!((config.get(&settings::AUTO_CREATE_TOPICS), config.message_max_bytes), (false, 1000));
+    assert_eq!(config.get(&settings::REPLICA_LAG_TIME_MAX), Duration::from_secs(5));
     assert_eq!(config.offsets_topic_partitions, 4);
     assert_eq!(config.group_initial_rebalance_delay, Duration::ZERO);
     assert_eq!(config.offsets_retention, Duration::from_hours(1));

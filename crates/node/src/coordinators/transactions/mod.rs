@@ -57,7 +57,7 @@ impl Transactions {
         let coordinator = TransactionCoordinator::new(
             log,
             markers.clone(),
-            context.config.transaction_max_timeout_ms,
+            context.config.get(&settings::TRANSACTION_MAX_TIMEOUT_MS),
             context.config.get(&settings::TRANSACTIONAL_ID_EXPIRATION),
             context.resources.transactions(),
         );

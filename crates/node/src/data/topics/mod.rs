@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::Duration;
 
+use chronik_config::settings;
 use parking_lot::RwLock;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -130,7 +131,8 @@ impl Topics {
     ) -> Result<Topic, ProposalError> {
         new.config.iter_mut().for_each(|(name, value)| tidy(name, value));
         let node = self.context.live_config.get();
-        let usual = usual_partitions(&new.name, node.num_partitions, node.offsets_topic_partitions);
+        let usual =
+            usual_partitions(&new.name, node.get(&settings::NUM_PARTITIONS), node.offsets_topic_partitions);
         check_creation(&new, usual)?;
         self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;
         if let Some(followed) = self.context.metadata.image().following().filter(|_| !is_internal(&new.name))

@@ -26,12 +26,12 @@ pub(super) fn static_configs(
     let millis = |key: &Key<Duration>| config.get(key).as_millis().to_string();
     let entries = [
         ("advertised.listeners", list(|listener| url(listener, &listener.advertise)), List),
-        ("auto.create.topics.enable", config.auto_create_topics.to_string(), Boolean),
+        ("auto.create.topics.enable", config.get(&settings::AUTO_CREATE_TOPICS).to_string(), Boolean),
         ("auto.leader.rebalance.enable", upkeep.auto_leader_rebalance.to_string(), Boolean),
         ("broker.id", id.to_string(), Int),
         (
             "connections.max.reauth.ms",
-            config.connections_max_reauth.unwrap_or_default().as_millis().to_string(),
+            config.get(&settings::CONNECTIONS_MAX_REAUTH).unwrap_or_default().as_millis().to_string(),
             Long,
         ),
         ("default.replication.factor", config.replication_factor.to_string(), Int),
@@ -101,7 +101,7 @@ pub(super) fn static_configs(
         ("log.retention.hours", hours.to_string(), Int),
         ("max.connections", config.get(&settings::MAX_CONNECTIONS).to_string(), Int),
         ("node.id", id.to_string(), Int),
-        ("num.partitions", config.num_partitions.to_string(), Int),
+        ("num.partitions", config.get(&settings::NUM_PARTITIONS).to_string(), Int),
         ("offset.metadata.max.bytes", config.get(&settings::OFFSET_METADATA_MAX_BYTES).to_string(), Int),
         ("offsets.retention.minutes", (config.offsets_retention.as_secs() / 60).to_string(), Int),
         ("offsets.topic.num.partitions", config.offsets_topic_partitions.to_string(), Int),
@@ -109,8 +109,8 @@ pub(super) fn static_configs(
         // Every node serves clients and has a replica of the metadata.
         ("process.roles", "broker,controller".to_owned(), List),
         ("producer.id.expiration.ms", millis(&settings::PRODUCER_ID_EXPIRATION), Int),
-        ("replica.lag.time.max.ms", config.replica_lag_time_max.as_millis().to_string(), Long),
-        ("transaction.max.timeout.ms", config.transaction_max_timeout_ms.to_string(), Int),
+        ("replica.lag.time.max.ms", millis(&settings::REPLICA_LAG_TIME_MAX), Long),
+        ("transaction.max.timeout.ms", config.get(&settings::TRANSACTION_MAX_TIMEOUT_MS).to_string(), Int),
         ("transaction.state.log.replication.factor", replicas(TRANSACTION_STATE).to_string(), Int),
         ("transactional.id.expiration.ms", millis(&settings::TRANSACTIONAL_ID_EXPIRATION), Int),
     ];
