@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use super::Environment;
 use super::layer::{Layer, Located, Origin};
+use super::tls::path;
 
 const IMAGE_VARIABLE: &str = "CHRONIK_DEFAULT_DATA_DIR";
 /// Every data directory that has been in a cluster has this file.
@@ -16,8 +17,7 @@ pub(super) fn with_defaults(file: Layer, environment: &Environment) -> Layer {
     let of_service = environment.setting("STATE_DIRECTORY").map(|text| {
         Located::new(PathBuf::from(text.value.split(':').next().unwrap_or_default()), text.origin)
     });
-    let of_image =
-        environment.setting(IMAGE_VARIABLE).map(|text| Located::new(PathBuf::from(text.value), text.origin));
+    let of_image = path(environment.setting(IMAGE_VARIABLE));
     let in_use = of_image.clone().filter(|folder| folder.value.join(IDENTITY_FILE).exists());
     Layer { data_dir: in_use.or(file.data_dir).or(of_image).or(of_service), ..file }
 }

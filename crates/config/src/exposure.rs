@@ -10,7 +10,7 @@ use super::addresses::is_loopback;
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::Origin;
 use super::settings;
-use super::{Formation, KafkaListener, NodeConfig, TlsFiles};
+use super::{Formation, KafkaListener, NodeConfig};
 
 /// A port with less protection than it could have.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,16 +42,11 @@ impl NodeConfig {
         if self.get(&settings::INSECURE) {
             return Vec::new();
         }
-        let for_clients = self.kafka_listeners().into_iter().map(|listener| {
-            let KafkaListener { name, bind, tls, sasl, .. } = listener;
-            let must_show = |tls: &TlsFiles| tls.client_ca_file.is_some() && !tls.client_cert_optional;
-            let shows_certificate = tls.as_ref().is_some_and(must_show);
-            OpenPort {
-                service: format!("Kafka ({name})"),
-                at: bind,
-                lacks_tls: tls.is_none(),
-                lacks_log_in: sasl.is_empty() && !shows_certificate,
-            }
+        let for_clients = self.kafka_listeners().into_iter().map(|listener| OpenPort {
+            service: format!("Kafka ({})", listener.name),
+            lacks_tls: listener.tls.is_none(),
+            lacks_log_in: !listener.requires_login(),
+            at: listener.bind,
         });
         let is_closed = self.node_tls.as_ref().is_some_and(|tls| tls.required);
         let for_nodes =
@@ -80,14 +75,16 @@ impl NodeConfig {
         if self.get(&settings::INSECURE) {
             return Vec::new();
         }
-        let listeners = self.kafka_listeners();
-        let requests_certificates = |tls: &TlsFiles| tls.client_ca_file.is_some();
+        let bypass = if self.has_access_control() { self.unauthenticated_nodes() } else { None };
+        self.kafka_listeners().iter().filter_map(readable_credentials).chain(bypass).collect()
+    }
+
+    /// Whether the node applies ACLs, or a client can log in on one of its listeners.
+    pub fn has_access_control(&self) -> bool {
         let has_login = |listener: &KafkaListener| {
-            !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(requests_certificates)
+            !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(|tls| tls.client_ca_file.is_some())
         };
-        let is_secured = self.acl.enabled || listeners.iter().any(has_login);
-        let bypass = if is_secured { self.unauthenticated_nodes() } else { None };
-        listeners.iter().filter_map(readable_credentials).chain(bypass).collect()
+        self.acl.enabled || self.kafka_listeners().iter().any(has_login)
     }
 
     /// Returns the error for ports on which any host can pose as a node. With `node_tls.required = false` it still can,

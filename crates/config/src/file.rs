@@ -5,7 +5,7 @@
 //! `[admin_tls]`, `[node_tls]`, `[oauthbearer]`, `[oidc]`, `[object_store]`, `[acl]`, `[health]` and `[broker]` may
 //! accompany either.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use super::acl::AclSettings;
 use super::declaration::{DeclaredValues, either};
@@ -21,6 +21,7 @@ use super::oidc::OidcSettings;
 use super::outside::whole_number;
 use super::section::{Section, SourceFile, parse};
 use super::tls::TlsSettings;
+use super::tls::path;
 use super::{NODE_IDS, Peer, Seed};
 
 const REMOVE: &str = "remove it";
@@ -48,7 +49,7 @@ pub(super) fn parse_on_host(file: &SourceFile, hostname: Option<&str>) -> Result
     let mut layer = Layer {
         enabled: root.boolean("enabled")?,
         node_id: node_id(&mut root)?,
-        data_dir: path(&mut root, "data_dir")?,
+        data_dir: path(root.text("data_dir")?),
         replication_factor: root.number("replication_factor", 1..=255)?,
         min_insync_replicas: root.number("min_insync_replicas", 1..=255)?,
         log_format: log_format(root.text("log_format")?)?,
@@ -100,10 +101,6 @@ fn node_id(section: &mut Section<'_>) -> Result<Setting<i32>, ConfigError> {
         return whole_number(section.expanded("node_id")?, NODE_IDS);
     }
     section.number("node_id", NODE_IDS)
-}
-
-fn path(section: &mut Section<'_>, key: &'static str) -> Result<Setting<PathBuf>, ConfigError> {
-    Ok(section.text(key)?.map(|text| Located::new(PathBuf::from(text.value), text.origin)))
 }
 
 fn addresses(mut section: Section<'_>, declared: &mut DeclaredValues) -> Result<Addresses, ConfigError> {
@@ -194,7 +191,7 @@ fn raft(mut section: Section<'_>, layer: &mut Layer) -> Result<(), ConfigError> 
 }
 
 fn storage(mut section: Section<'_>, layer: &mut Layer) -> Result<(), ConfigError> {
-    layer.wal_dir = path(&mut section, "wal_dir")?;
+    layer.wal_dir = path(section.text("wal_dir")?);
     section.without_effect(&["snapshot_dir"], "remove it: this version takes no snapshots")?;
     layer.declared.finish(section)
 }

@@ -14,6 +14,7 @@ use super::log_format::log_format;
 use super::object_store::ObjectStoreSettings;
 use super::section::parse;
 use super::tls::TlsSettings;
+use super::tls::path;
 use super::{ApiKey, NODE_IDS, Peer, placeholders};
 use chronik_util::{HostPort, input, text_file};
 
@@ -168,9 +169,7 @@ pub(super) fn from_flags(flags: &Flags) -> Result<Layer, ConfigError> {
 pub(super) fn from_environment(environment: &Environment) -> Result<Layer, ConfigError> {
     Ok(Layer {
         node_id: number(environment.expanded("CHRONIK_NODE_ID")?)?,
-        data_dir: environment
-            .setting("CHRONIK_DATA_DIR")
-            .map(|text| Located::new(PathBuf::from(text.value), text.origin)),
+        data_dir: path(environment.setting("CHRONIK_DATA_DIR")),
         replication_factor: number(environment.setting("CHRONIK_REPLICATION_FACTOR"))?,
         min_insync_replicas: number(environment.setting("CHRONIK_MIN_INSYNC_REPLICAS"))?,
         bind: host_for_all(environment.expanded("CHRONIK_BIND")?)?,

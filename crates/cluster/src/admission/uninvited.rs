@@ -2,7 +2,7 @@
 //!
 //! Must never: depend on anything that the joining node states.
 
-use chronik_config::{KafkaListener, NodeConfig, settings};
+use chronik_config::{NodeConfig, settings};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::transport::hello::InitialVoter;
 
@@ -34,11 +34,8 @@ pub(super) fn check(
 
 /// Listeners are not inherited, so a login on any member counts.
 fn has_access_control(config: &NodeConfig, image: &MetadataImage) -> bool {
-    let has_login = |listener: &KafkaListener| {
-        !listener.sasl.is_empty() || listener.tls.as_ref().is_some_and(|tls| tls.client_ca_file.is_some())
-    };
     let mut reports = image.brokers().keys().filter_map(|member| image.policy().report(*member));
-    config.acl.enabled || config.kafka_listeners().iter().any(has_login) || reports.any(|it| it.has_login)
+    config.has_access_control() || reports.any(|it| it.has_login)
 }
 
 /// Whether a single node with `seed_nodes = []` has bootstrapped the cluster. Only that form of the configuration has
