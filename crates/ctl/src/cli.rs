@@ -5,12 +5,11 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use chronik_common::admin::command::{
-    CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, Output, Report, Session, Suggestions,
-    Terminal, deliver,
+    CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, LOCAL_COMMANDS, Output, Report, Session,
+    Suggestions, Terminal, deliver,
 };
 use chronik_config::Environment;
 use chronik_util::CommandLine;
-use clap::parser::ValueSource;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::CompleteEnv;
 
@@ -27,14 +26,13 @@ use crate::commands::config::ConfigCommand;
 use crate::commands::context::{ContextCommand, SELECTION_HELP};
 use crate::commands::debug::DebugCommand;
 use crate::commands::demo::DemoArgs;
-use crate::commands::doctor::DoctorArgs;
+use crate::commands::doctor;
 use crate::commands::events::EventsArgs;
 use crate::commands::group::GroupCommand;
 use crate::commands::health::HealthArgs;
 use crate::commands::key::KeyCommand;
 use crate::commands::link::LinkCommand;
-use crate::commands::node::NodeCommand;
-use crate::commands::node::restart_plan::RestartPlanArgs;
+use crate::commands::node::{NodeCommand, restart_plan};
 use crate::commands::partition::PartitionCommand;
 use crate::commands::promote::PromoteArgs;
 use crate::commands::quota::QuotaCommand;
@@ -49,7 +47,7 @@ use crate::commands::undo::UndoArgs;
 use crate::commands::user::UserCommand;
 use crate::commands::version::VersionArgs;
 use crate::commands::why::WhyArgs;
-use crate::support::call::Call;
+use crate::support::call::{Call, help_end};
 use crate::support::contexts::{self, Contexts, File, InUse, choose, overlay};
 use crate::support::help::{self, GLOBAL_FLAGS};
 use crate::support::target::Target;
@@ -58,6 +56,7 @@ use crate::support::{completion, input};
 /// Inspect and manage a Chronik cluster.
 #[derive(Debug, Parser)]
 #[command(name = "chronikctl", version, after_help = EXIT_CODES, arg_required_else_help = true)]
+#[command(mut_subcommands = help::with_global_flags)]
 pub struct Cli {
     /// Context to use, instead of the current one
     #[arg(long, global = true, value_name = "NAME", help_heading = GLOBAL_FLAGS, add = completion::contexts())]
@@ -84,7 +83,8 @@ pub enum Command {
     #[command(subcommand)]
     Node(NodeCommand),
     /// Print the order and commands for a rolling restart; nothing is restarted
-    RestartPlan(RestartPlanArgs),
+    #[command(after_help = help_end(&["restart-plan", "restart-plan -o name"]))]
+    RestartPlan,
     /// List, describe, create, alter and delete topics; read, search and write their records
     #[command(subcommand)]
     Topic(TopicCommand),
@@ -155,7 +155,8 @@ pub enum Command {
     #[command(subcommand, after_help = SELECTION_HELP)]
     Context(ContextCommand),
     /// Check configuration, ports, peers, versions, clocks, disks and traffic, and suggest fixes
-    Doctor(DoctorArgs),
+    #[command(after_help = help_end(&["doctor", "doctor -o json"]))]
+    Doctor,
     /// Collect diagnostics from the nodes
     #[command(subcommand)]
     Debug(DebugCommand),
@@ -187,7 +188,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
 
 /// Returns the command tree, with its help grouped by subject.
 pub fn command() -> clap::Command {
-    help::with_subjects(help::with_global_flags(Cli::command()), SUBJECTS)
+    help::with_subjects(Cli::command(), SUBJECTS)
 }
 
 /// Responds to a shell that requests candidates through the variable `COMPLETE`, and then ends the process.
@@ -209,17 +210,18 @@ pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> 
 
 async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
     let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
-    let (output, _) = common_flags(&matches);
+    let common = common_args(&matches);
+    let output = common.output;
     let terminal = Terminal::of_process();
     let report_conversions =
         || input::conversions(innermost(&matches)).iter().for_each(|line| terminal.note(line));
     // Scripts parse standard error after a failure, so it must then hold nothing but the error.
-    let has_structured_errors = matches!(output, Output::Json | Output::Yaml);
+    let has_structured_errors = output.is_structured();
     if !has_structured_errors {
         report_conversions();
     }
     let result = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli.execute(&matches, environment, &terminal, commit).await,
+        Ok(cli) => cli.execute(common, is_local(&matches), environment, &terminal, commit).await,
         Err(error) => error.exit(),
     };
     if has_structured_errors && result.is_ok() {
@@ -232,14 +234,19 @@ fn innermost(matches: &ArgMatches) -> &ArgMatches {
     matches.subcommand().map_or(matches, |(_, below)| innermost(below))
 }
 
-/// Returns the output format that the innermost command was given, and whether flags name the nodes to ask.
-fn common_flags(matches: &ArgMatches) -> (Output, bool) {
+/// Whether the command calls no cluster.
+fn is_local(matches: &ArgMatches) -> bool {
+    matches.subcommand_name().is_some_and(|name| LOCAL_COMMANDS.contains(&name))
+}
+
+/// Returns the global flags. A local command has at most an output format, whatever its other flags are called.
+fn common_args(matches: &ArgMatches) -> CommonArgs {
     let leaf = innermost(matches);
-    let output = leaf.try_get_one::<Output>("output").ok().flatten().copied().unwrap_or_default();
-    let is_flag = |id: &str| {
-        leaf.try_contains_id(id).unwrap_or(false) && leaf.value_source(id) == Some(ValueSource::CommandLine)
-    };
-    (output, is_flag("admin") || is_flag("config"))
+    if is_local(matches) {
+        let output = leaf.try_get_one::<Output>("output").ok().flatten().copied().unwrap_or_default();
+        return CommonArgs { output, ..CommonArgs::default() };
+    }
+    CommonArgs::from_arg_matches(leaf).unwrap_or_else(|error| error.exit())
 }
 
 /// Returns how suggested commands get these flags. The command tree is built only if there are any.
@@ -251,23 +258,15 @@ fn suggestions(leading: CommandLine, trailing: CommandLine) -> Suggestions {
 impl Cli {
     async fn execute(
         self,
-        matches: &ArgMatches,
+        common: CommonArgs,
+        is_local: bool,
         environment: Environment,
         terminal: &Terminal,
         commit: &str,
     ) -> Result<Report, CommandError> {
-        // These commands ask no cluster. They must work with a broken context too, because one of them repairs it.
-        let local = matches!(
-            self.command,
-            Command::Context(_)
-                | Command::Cert(_)
-                | Command::Completions(_)
-                | Command::Version(_)
-                | Command::Demo(_)
-                | Command::Assess(_)
-        );
-        let (output, nodes_are_named) = common_flags(matches);
-        let in_use = if local { None } else { self.context_in_use(nodes_are_named, &environment)? };
+        let nodes_are_named = !common.admin.is_empty() || common.config.is_some();
+        // The local commands must work with a broken context too, because one of them repairs it.
+        let in_use = if is_local { None } else { self.context_in_use(nodes_are_named, &environment)? };
         let environment = match (&in_use, &self.context) {
             (Some(in_use), _) => overlay(environment, in_use)?,
             // `context login` and `context logout` choose their context themselves.
@@ -276,13 +275,13 @@ impl Cli {
         };
         let program = contexts::program(in_use.as_ref());
         let session = Session { program: &program, environment: &environment, console: terminal };
-        let common = (nodes_are_named && !local).then(|| CommonArgs::from_arg_matches(innermost(matches)));
-        let flags = common.and_then(Result::ok).map(|common| common.as_typed()).unwrap_or_default();
+        let flags = if nodes_are_named { common.as_typed() } else { CommandLine::default() };
         let suggestions = suggestions(contexts::flag(in_use.as_ref()), flags);
         // These print text that users have written, such as the reason of a change.
         let is_verbatim = matches!(self.command, Command::Audit(_) | Command::Why(_) | Command::Export(_));
-        terminal.address(suggestions.clone(), output, is_verbatim);
-        let call = Call { session: &session, in_use: in_use.as_ref(), target: Target::new(suggestions) };
+        terminal.address(suggestions.clone(), common.output, is_verbatim);
+        let target = Target::new(suggestions);
+        let call = Call { session: &session, in_use: in_use.as_ref(), common, target };
         let result = self.command.execute(&call, commit).await;
         if result.is_ok() {
             call.target.announce(terminal);
@@ -314,7 +313,7 @@ impl Command {
             Self::Top(args) => args.run(call).await,
             Self::Demo(args) => args.run(call).await,
             Self::Node(command) => command.run(call).await,
-            Self::RestartPlan(args) => args.run(call).await,
+            Self::RestartPlan => restart_plan::run(call).await,
             Self::Topic(command) => command.run(call).await,
             Self::Partition(command) => command.run(call).await,
             Self::Group(command) => command.run(call).await,
@@ -341,7 +340,7 @@ impl Command {
             Self::Config(command) => command.run(call).await,
             Self::Context(command) => command.run(call).await,
             Self::Traffic(args) => args.run(call).await,
-            Self::Doctor(args) => args.run(call).await,
+            Self::Doctor => doctor::run(call).await,
             Self::Debug(command) => command.run(call).await,
             Self::Assess(args) => args.run(call).await,
             Self::Completions(args) => Ok(args.run()),

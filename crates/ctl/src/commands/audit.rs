@@ -1,11 +1,11 @@
 //! `audit`: shows change requests with their callers and results, and denied requests of Kafka clients.
 
 use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, LIST_AUDIT};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::grouped;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::period::PeriodArgs;
 use crate::support::table::{Column, known, missing, number, prose, render, text};
 use crate::support::{time, truncation};
@@ -25,16 +25,12 @@ pub struct AuditArgs {
     /// Show at most this many of the newest entries
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl AuditArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let period = self.period.resolve()?;
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut query = vec![("limit", self.limit.to_string())];
         query.extend(period.query());
         query.extend(self.object.map(|object| ("object", object)));
@@ -47,13 +43,13 @@ impl AuditArgs {
             || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();
         let table = |width| match &*log.entries {
             [] if log.missing_nodes.is_empty() => {
-                call.next("No matching changes. To see recent events", "events", &self.common)
+                call.next("No matching changes. To see recent events", "events")
             }
             _ => table(&log, width),
         };
-        let report = render_response(&self.common, "AuditLog", &log, table, names)?;
+        let report = call.report("AuditLog", &log, table, names)?;
         let note = truncation::older_entries(log.truncation, period, log.entries.len(), Some(self.limit));
-        Ok(truncation::with_note(report, note, call, &self.common))
+        Ok(truncation::with_note(report, note, call))
     }
 }
 

@@ -3,14 +3,14 @@
 use std::net::IpAddr;
 
 use chronik_admin_types::v1::{ClientActivity, ConnectionInfo, ConnectionList, LIST_CONNECTIONS};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::CommandLine;
 use chronik_util::units::{bytes, duration, grouped};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::table::{Column, known, missing, number, prose, quantity, render, text, word};
 use crate::support::{client_metrics, completion, truncation, vitals};
 
@@ -86,10 +86,6 @@ pub struct ListArgs {
     /// Show at most this many connections
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 #[derive(Serialize)]
@@ -119,14 +115,11 @@ impl ClientCommand {
             ("limit", Some(args.limit.to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let client = call.client(&args.common)?;
+        let client = call.client()?;
         let list = client.fetch_current(&LIST_CONNECTIONS, [], &query).await?;
-        let exit_code = truncation::check_names(call, &args.common, list.connections.len(), list.total);
-        let traffic = if has_traffic {
-            Excerpt::fetch(&client, &args.common, traffic_query).await
-        } else {
-            Excerpt::default()
-        };
+        let exit_code = truncation::check_names(call, list.connections.len(), list.total);
+        let traffic =
+            if has_traffic { Excerpt::fetch(&client, call, traffic_query).await } else { Excerpt::default() };
         let vitals = match vitals_query(query) {
             Some(query) => vitals::fetch_optional(call, &client, &query).await,
             None => None,
@@ -135,16 +128,12 @@ impl ClientCommand {
             let list = &vitals.clone()?.by_application();
             let first = list.clients.first()?;
             let why = CommandLine::new("why client").operand(vitals::name(first)).to_string();
-            let next = first
-                .diagnoses
-                .first()
-                .map(|_| call.next("\nTo see the cause and the remedy", &why, &args.common));
+            let next = first.diagnoses.first().map(|_| call.next("\nTo see the cause and the remedy", &why));
             let (period, table) = (vitals::period(list), vitals::table(list, width));
             Some(format!("\nClients in {period}:\n{table}{}", next.unwrap_or_default()))
         };
         let names = || list.connections.iter().map(|it| it.address.clone()).collect();
-        render_response(
-            &args.common,
+        call.report(
             "ClientConnections",
             &Listing { connections: &list, vitals: vitals.as_ref() },
             |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default(),

@@ -69,20 +69,20 @@ impl ClusterCommand {
             Self::AddNode(WithDryRun { dry_run, args, .. }) => {
                 let what = format!("invite node {}", args.node_id);
                 if dry_run {
-                    call.client(&args.common)?.dry_run(&ADD_NODE, [], &args.request()).await?;
-                    return validated(&args.common, &what, None);
+                    call.client()?.dry_run(&ADD_NODE, [], &args.request()).await?;
+                    return validated(call, &what, None);
                 }
                 pass(&what, true, false)?;
                 shared::ClusterCommand::AddNode(args)
             }
             Self::RemoveNode(args) => {
                 // The context's question names the client's cluster, but its refusal comes before the client's error.
-                let client = call.client(&args.common);
+                let client = call.client();
                 pass(&format!("remove node {}", args.node_id), args.yes, args.follow.dry_run)?;
                 return args.run(&client?, call.session).await;
             }
             Self::Rebalance(args) => {
-                let client = call.client(&args.common);
+                let client = call.client();
                 pass("rebalance the cluster", true, args.follow.dry_run)?;
                 return args.run(&client?, call.session, args.yes).await;
             }
@@ -95,10 +95,8 @@ impl ClusterCommand {
                 let what = format!("cancel operation {}", args.id);
                 if dry_run {
                     let request = CancelRequest { dry_run, reason: args.reason };
-                    call.client(&args.common)?
-                        .dry_run(&CANCEL_OPERATION, [&args.id.to_string()], &request)
-                        .await?;
-                    return validated(&args.common, &format!("{what}, unless it has ended"), None);
+                    call.client()?.dry_run(&CANCEL_OPERATION, [&args.id.to_string()], &request).await?;
+                    return validated(call, &format!("{what}, unless it has ended"), None);
                 }
                 pass(&what, true, false)?;
                 operation(shared::OperationCommand::Cancel(args))

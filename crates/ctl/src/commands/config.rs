@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{ConfigEntry, ConfigView, NODE_CONFIG};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
 use crate::commands::node::settings;
 use crate::commands::topic::{alter, setting};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::ChangeArgs;
 use crate::support::contexts::{Context, File};
@@ -21,7 +21,8 @@ pub enum ConfigCommand {
     /// Show the configuration of a node, or of chronikctl itself if no node is given
     View(ViewArgs),
     /// List the node settings and topic defaults that are set at run time, and those that can be
-    List(ListArgs),
+    #[command(after_help = help_end(&["config list"]))]
+    List,
     /// Change node settings without a restart, topic defaults, or the settings of a topic
     #[command(
         long_about = "Change node settings without a restart, topic defaults, or the settings of a topic.\n\nA node setting applies to all nodes, including those that are down or join later, unless --node is given. It is stored in the cluster and survives restarts. A node's own value takes precedence over the value for all nodes, and both over flags, variables and the file. \"config list\" names the settings that can be changed; the others need a restart.\n\nTopic defaults have Kafka's broker setting names, such as log.retention.ms. They apply to all existing and new topics without a value of their own."
@@ -42,19 +43,6 @@ pub struct ViewArgs {
     /// Show the source of each value
     #[arg(long)]
     pub show_origin: bool,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
-
-/// The arguments of `config list`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["config list"]))]
-pub struct ListArgs {
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// Whose settings are changed: those of a node, of a topic, or else of all nodes.
@@ -88,10 +76,6 @@ pub struct UnsetArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `config set`.
@@ -114,24 +98,20 @@ pub struct SetArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ConfigCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::View(args) => args.run(call).await,
-            Self::List(args) => settings::list(call, &args.common).await,
+            Self::List => settings::list(call).await,
             Self::Set(args) => {
                 let values = args.set.into_iter().map(|(name, value)| (name, Some(value))).collect();
-                args.scope.alter(call, &args.common, args.change, values).await
+                args.scope.alter(call, args.change, values).await
             }
             Self::Unset(args) => {
                 let values = args.names.into_iter().map(|name| (name, None)).collect();
-                args.scope.alter(call, &args.common, args.change, values).await
+                args.scope.alter(call, args.change, values).await
             }
         }
     }
@@ -146,104 +126,97 @@ struct Own {
 impl ViewArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(id) = self.node_id else {
-            let own = Own { entries: self.own(call) };
-            return render_response(
-                &self.common,
+            let own = Own { entries: own_entries(call) };
+            return call.report(
                 "ClientConfig",
                 &own,
                 |w| self.table(&own.entries, w),
                 || names(&own.entries),
             );
         };
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let config: ConfigView = client.fetch(&NODE_CONFIG, [&id.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let table = |width| self.table(&config.entries, width);
-        render_response(&self.common, "NodeConfig", &config, table, || names(&config.entries))
+        call.report("NodeConfig", &config, table, || names(&config.entries))
     }
 
     fn table(&self, entries: &[ConfigEntry], width: Option<u16>) -> String {
         table(entries, self.show_origin || width.is_none(), width)
     }
+}
 
-    /// Returns the values that decide which nodes `chronikctl` asks, and where each was set.
-    fn own(&self, call: &Call<'_>) -> Vec<ConfigEntry> {
-        let environment = call.session.environment;
-        let context = call.in_use.map(|in_use| (in_use.name.as_str(), &in_use.context));
-        let flag = |name: &str, value: Option<String>| value.map(|value| (value, format!("flag {name}")));
-        let from_context = |value: fn(&Context) -> Option<String>| {
-            context.and_then(|(name, context)| Some((value(context)?, format!("context \"{name}\""))))
-        };
-        // The context fills in the variables that are not set: a variable with the context's value was set by the
-        // context.
-        let variable = |name: &str, below: Option<&(String, String)>| {
-            let value = environment.get(name)?.to_owned();
-            below
-                .is_none_or(|(of_context, _)| *of_context != value)
-                .then(|| (value, format!("variable {name}")))
-        };
-        let admin_flag = (!self.common.admin.is_empty()).then(|| self.common.admin.join(","));
-        let admin_context = from_context(|context| Some(context.admin.join(",")));
-        let config = flag("--config", self.common.config.as_ref().map(|path| path.display().to_string()))
-            .or_else(|| variable("CHRONIK_CONFIG", None));
-        let named_admin = variable("CHRONIK_ADMIN_URL", admin_context.as_ref()).or(admin_context);
-        // `--config` takes precedence over the variable and the context.
-        let admin = flag("--admin", admin_flag)
-            .or(named_admin.filter(|_| self.common.config.is_none()))
-            .or_else(|| {
-                let unusable = |error: &CommandError| call.session.console.note(&format!("Warning: {error}"));
-                let addresses = self.common.addresses(environment).inspect_err(unusable).ok()?;
-                let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
-                let origin =
-                    config.as_ref().map_or("this machine".to_owned(), |(path, _)| format!("file {path}"));
-                Some((addresses.join(","), origin))
-            });
-        let key_flag = self.common.api_key_file.as_ref().map(|path| path.display().to_string());
-        let key_file = flag("--api-key-file", key_flag)
-            .or_else(|| variable("CHRONIK_ADMIN_API_KEY_FILE", None))
-            .or_else(|| {
-                from_context(|context| context.api_key_file.as_ref().map(|path| path.display().to_string()))
-            });
-        let named = context.map(|(name, _)| {
-            let by_flag = call.in_use.is_some_and(|in_use| in_use.named_by_flag);
-            let by_variable = environment.get("CHRONIK_CONTEXT") == Some(name);
-            let origin = match (by_flag, by_variable) {
-                (true, _) => "flag --context",
-                (false, true) => "variable CHRONIK_CONTEXT",
-                (false, false) => "contexts file",
-            };
-            (name.to_owned(), origin.to_owned())
+/// Returns the values that decide which nodes `chronikctl` asks, and where each was set.
+fn own_entries(call: &Call<'_>) -> Vec<ConfigEntry> {
+    let environment = call.session.environment;
+    let context = call.in_use.map(|in_use| (in_use.name.as_str(), &in_use.context));
+    let flag = |name: &str, value: Option<String>| value.map(|value| (value, format!("flag {name}")));
+    let from_context = |value: fn(&Context) -> Option<String>| {
+        context.and_then(|(name, context)| Some((value(context)?, format!("context \"{name}\""))))
+    };
+    // The context fills in the variables that are not set: a variable with the context's value was set by the
+    // context.
+    let variable = |name: &str, below: Option<&(String, String)>| {
+        let value = environment.get(name)?.to_owned();
+        below.is_none_or(|(of_context, _)| *of_context != value).then(|| (value, format!("variable {name}")))
+    };
+    let admin_flag = (!call.common.admin.is_empty()).then(|| call.common.admin.join(","));
+    let admin_context = from_context(|context| Some(context.admin.join(",")));
+    let config = flag("--config", call.common.config.as_ref().map(|path| path.display().to_string()))
+        .or_else(|| variable("CHRONIK_CONFIG", None));
+    let named_admin = variable("CHRONIK_ADMIN_URL", admin_context.as_ref()).or(admin_context);
+    // `--config` takes precedence over the variable and the context.
+    let admin =
+        flag("--admin", admin_flag).or(named_admin.filter(|_| call.common.config.is_none())).or_else(|| {
+            let unusable = |error: &CommandError| call.session.console.note(&format!("Warning: {error}"));
+            let addresses = call.common.addresses(environment).inspect_err(unusable).ok()?;
+            let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
+            let origin =
+                config.as_ref().map_or("this machine".to_owned(), |(path, _)| format!("file {path}"));
+            Some((addresses.join(","), origin))
         });
-        let file =
-            File::of(environment).map(|file| (file.path().display().to_string(), "default".to_owned()));
-        [
-            ("contexts_file", file),
-            ("context", named),
-            ("admin", admin),
-            ("config", config),
-            ("api_key_file", key_file),
-        ]
-        .into_iter()
-        .map(|(name, found)| {
-            let (value, origin) =
-                found.map_or((None, "not set".to_owned()), |(value, origin)| (Some(value), origin));
-            ConfigEntry { name: name.to_owned(), value, origin, secret: false }
-        })
-        .collect()
-    }
+    let key_flag = call.common.api_key_file.as_ref().map(|path| path.display().to_string());
+    let key_file =
+        flag("--api-key-file", key_flag).or_else(|| variable("CHRONIK_ADMIN_API_KEY_FILE", None)).or_else(
+            || from_context(|context| context.api_key_file.as_ref().map(|path| path.display().to_string())),
+        );
+    let named = context.map(|(name, _)| {
+        let by_flag = call.in_use.is_some_and(|in_use| in_use.named_by_flag);
+        let by_variable = environment.get("CHRONIK_CONTEXT") == Some(name);
+        let origin = match (by_flag, by_variable) {
+            (true, _) => "flag --context",
+            (false, true) => "variable CHRONIK_CONTEXT",
+            (false, false) => "contexts file",
+        };
+        (name.to_owned(), origin.to_owned())
+    });
+    let file = File::of(environment).map(|file| (file.path().display().to_string(), "default".to_owned()));
+    [
+        ("contexts_file", file),
+        ("context", named),
+        ("admin", admin),
+        ("config", config),
+        ("api_key_file", key_file),
+    ]
+    .into_iter()
+    .map(|(name, found)| {
+        let (value, origin) =
+            found.map_or((None, "not set".to_owned()), |(value, origin)| (Some(value), origin));
+        ConfigEntry { name: name.to_owned(), value, origin, secret: false }
+    })
+    .collect()
 }
 
 impl ScopeArgs {
     async fn alter(
         self,
         call: &Call<'_>,
-        common: &CommonArgs,
         change: ChangeArgs,
         values: BTreeMap<String, Option<String>>,
     ) -> Result<Report, CommandError> {
         match self.topic {
-            Some(topic) => alter(call, common, change, &topic, None, values).await,
-            None => settings::alter(call, common, change, self.node, values).await,
+            Some(topic) => alter(call, change, &topic, None, values).await,
+            None => settings::alter(call, change, self.node, values).await,
         }
     }
 }

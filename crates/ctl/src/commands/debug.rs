@@ -7,14 +7,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use chronik_admin_types::v1::{LIST_NODES, NODE_DEBUG_BUNDLE};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::line;
 use clap::{Args, Subcommand};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::time;
 
 /// The subcommands of `debug`.
@@ -31,10 +31,6 @@ pub struct BundleArgs {
     /// Where to write the archive [default: chronik-debug-TIME.tar.gz]
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// What was packed.
@@ -67,7 +63,7 @@ impl DebugCommand {
 
 impl BundleArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
         call.warn_if_stale(&client);
         let mut entries = vec![entry("nodes.json", &BTreeMap::from([("nodes", &nodes)]))?];
@@ -92,10 +88,7 @@ impl BundleArgs {
         let packed = Packed { file, nodes: packed, missing };
         let exit_code = u8::from(packed.nodes.is_empty());
         let names = || vec![packed.file.display().to_string()];
-        Ok(Report {
-            exit_code,
-            ..render_response(&self.common, "DebugBundle", &packed, |_| render(&packed), names)?
-        })
+        Ok(Report { exit_code, ..call.report("DebugBundle", &packed, |_| render(&packed), names)? })
     }
 }
 

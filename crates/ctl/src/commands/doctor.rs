@@ -10,18 +10,17 @@ use chronik_admin_types::v1::{
     Finding, FindingCode, HealthReport, LIST_NODES, NodeInfo, NodeView, RACK_TRAFFIC, RackTraffic, Severity,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 use chronik_util::screen::hanging;
 use chronik_util::units::bytes;
-use clap::Args;
 use futures::future::join_all;
 use serde::Serialize;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::commands::traffic::{NAME_RACKS, describe, total};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::Call;
 use crate::support::table::ids;
 
 /// The exit code when something fails.
@@ -44,15 +43,6 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const NOTABLE_RATE: u64 = 100 << 10;
 /// The most savings that are named.
 const SAVINGS: usize = 5;
-
-/// The arguments of `doctor`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["doctor", "doctor -o json"]))]
-pub struct DoctorArgs {
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
 
 /// How a check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -88,71 +78,68 @@ fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy
     Check { check, outcome, found: found.into(), remedy: remedy.into() }
 }
 
-impl DoctorArgs {
-    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let checks = self.examine(call).await;
-        let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
-        let checks = Checks { worst, checks };
-        let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
-        let report =
-            render_response(&self.common, "Doctor", &checks, |width| render(&checks.checks, width), names)?;
-        Ok(Report { exit_code: if worst == Outcome::Fail { FAILED } else { 0 }, ..report })
-    }
+pub(crate) async fn run(call: &Call<'_>) -> Result<Report, CommandError> {
+    let checks = examine(call).await;
+    let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
+    let checks = Checks { worst, checks };
+    let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
+    let report = call.report("Doctor", &checks, |width| render(&checks.checks, width), names)?;
+    Ok(Report { exit_code: if worst == Outcome::Fail { FAILED } else { 0 }, ..report })
+}
 
-    /// Makes the checks. What cannot be checked because an earlier check failed is left out.
-    async fn examine(&self, call: &Call<'_>) -> Vec<Check> {
-        let client = match call.client(&self.common) {
-            Ok(client) => client,
-            Err(error) => {
-                let remedy = "correct the flag, variable, context or file named in the error";
-                return vec![check("configuration", Outcome::Fail, error.to_string(), remedy)];
-            }
-        };
-        let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
-        match client.fetch(&LIST_NODES, [], &[]).await {
-            Err(error) => {
-                let remedy = if error.is_starting() {
-                    "see \"chronikctl health\""
-                } else {
-                    "start a node, or specify another one"
-                };
-                checks.push(check("admin API", Outcome::Fail, error.to_string(), remedy));
-            }
-            Ok(list) => {
-                let (build, settings) = (build(&list.nodes), settings(&list.nodes));
-                let ports = ports(&list.nodes).await;
-                let nodes: Vec<_> = list.nodes.into_iter().map(|info| info.node).collect();
-                checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
-                checks.extend(quorum(&client));
-                checks.extend(peers(&nodes));
-                checks.extend(ports);
-                checks.push(versions(&nodes));
-                checks.extend(build);
-                checks.extend(settings);
-                match client.health_report().await {
-                    Ok(report) => checks.extend(judged(&nodes, &report, now_ms())),
-                    Err(error) => {
-                        checks.push(check(
-                            "health",
-                            Outcome::Fail,
-                            error.to_string(),
-                            "retry, or try another node",
-                        ));
-                    }
+/// Makes the checks. What cannot be checked because an earlier check failed is left out.
+async fn examine(call: &Call<'_>) -> Vec<Check> {
+    let client = match call.client() {
+        Ok(client) => client,
+        Err(error) => {
+            let remedy = "correct the flag, variable, context or file named in the error";
+            return vec![check("configuration", Outcome::Fail, error.to_string(), remedy)];
+        }
+    };
+    let mut checks = vec![check("configuration", Outcome::Ok, "nodes and key are known", "")];
+    match client.fetch(&LIST_NODES, [], &[]).await {
+        Err(error) => {
+            let remedy = if error.is_starting() {
+                "see \"chronikctl health\""
+            } else {
+                "start a node, or specify another one"
+            };
+            checks.push(check("admin API", Outcome::Fail, error.to_string(), remedy));
+        }
+        Ok(list) => {
+            let (build, settings) = (build(&list.nodes), settings(&list.nodes));
+            let ports = ports(&list.nodes).await;
+            let nodes: Vec<_> = list.nodes.into_iter().map(|info| info.node).collect();
+            checks.push(check("admin API", Outcome::Ok, "a node responds and accepts the key", ""));
+            checks.extend(quorum(&client));
+            checks.extend(peers(&nodes));
+            checks.extend(ports);
+            checks.push(versions(&nodes));
+            checks.extend(build);
+            checks.extend(settings);
+            match client.health_report().await {
+                Ok(report) => checks.extend(judged(&nodes, &report, now_ms())),
+                Err(error) => {
+                    checks.push(check(
+                        "health",
+                        Outcome::Fail,
+                        error.to_string(),
+                        "retry, or try another node",
+                    ));
                 }
-                if nodes.iter().any(|node| node.rack != nodes[0].rack) {
-                    match client.fetch_current(&RACK_TRAFFIC, [], &[("limit", SAVINGS.to_string())]).await {
-                        Ok(report) => checks.extend(traffic(&report)),
-                        Err(error) => {
-                            let remedy = "retry, or try another node";
-                            checks.push(check("traffic", Outcome::Warn, format!("unknown: {error}"), remedy));
-                        }
+            }
+            if nodes.iter().any(|node| node.rack != nodes[0].rack) {
+                match client.fetch_current(&RACK_TRAFFIC, [], &[("limit", SAVINGS.to_string())]).await {
+                    Ok(report) => checks.extend(traffic(&report)),
+                    Err(error) => {
+                        let remedy = "retry, or try another node";
+                        checks.push(check("traffic", Outcome::Warn, format!("unknown: {error}"), remedy));
                     }
                 }
             }
         }
-        checks
     }
+    checks
 }
 
 fn quorum(client: &AdminClient) -> Option<Check> {

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 
 use chronik_admin_types::v1::{Event, EventPage, LIST_EVENTS};
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CommandError, Output, Report};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_util::screen::visible;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::period::{Period, PeriodArgs};
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::{time, truncation};
@@ -41,10 +41,6 @@ pub struct EventsArgs {
     /// Stream new events, one per line; with -o json or -o yaml, one JSON object per line
     #[arg(short, long, conflicts_with = "until")]
     pub follow: bool,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl EventsArgs {
@@ -62,7 +58,7 @@ impl EventsArgs {
 
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let period = self.period.resolve()?;
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let events = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
         if events.unavailable || events.position.is_none() {
             call.session.console.note(truncation::HISTORY_UNAVAILABLE);
@@ -77,11 +73,11 @@ impl EventsArgs {
         }
         let names = || events.events.iter().map(|event| event.id.clone()).collect();
         let table = |width| match &*events.events {
-            [] => call.next("No matching events. To see who changed what", "audit", &self.common),
+            [] => call.next("No matching events. To see who changed what", "audit"),
             _ => table(&events, width),
         };
-        let report = render_response(&self.common, "Events", &events, table, names)?;
-        Ok(truncation::with_note(report, note, call, &self.common))
+        let report = call.report("Events", &events, table, names)?;
+        Ok(truncation::with_note(report, note, call))
     }
 
     /// Whether the event matches the filters of the command line.
@@ -104,8 +100,8 @@ impl EventsArgs {
         let mut interrupted = console.interrupted();
         let mut shown = Shown::default();
         let print_event = |event: &Event| {
-            let mut text = line(event, self.common.output)?;
-            if self.common.output.is_for_people() {
+            let mut text = line(event, call.common.output)?;
+            if call.common.output.is_for_people() {
                 call.address(&mut text);
             }
             print(&text)

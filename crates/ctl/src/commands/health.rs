@@ -1,7 +1,7 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
 use chronik_admin_types::v1::{Finding, FindingCode, HealthReport, Severity, Verdict};
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report, present};
+use chronik_common::admin::command::{CommandError, Output, Report, present};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_util::input::seconds;
 use chronik_util::now_ms;
@@ -9,7 +9,7 @@ use chronik_util::screen::{hanging, line};
 use chronik_util::units::{duration, grouped, seconds_between};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::table::word;
 use crate::support::truncation;
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
@@ -38,35 +38,15 @@ pub struct HealthArgs {
     /// Stop watching after this long, such as 90 (seconds) or 5m
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub timeout: Option<u64>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl HealthArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         if self.follow || self.wait {
             return self.watch(&client, call).await;
         }
-        self.report(&client.health_report().await?, call)
-    }
-
-    fn report(&self, health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError> {
-        let next = |words: &str| call.session.command(words, &self.common);
-        let report = render_response(
-            &self.common,
-            "Health",
-            health,
-            |width| render(health, now_ms(), next, width),
-            || objects(health),
-        )?;
-        let (named, total) =
-            health.findings.iter().fold((0, 0), |sum, it| (sum.0 + it.objects.len(), sum.1 + it.count));
-        // The exit code is the verdict, however many objects are named.
-        truncation::check_names(call, &self.common, named, total);
-        Ok(Report { exit_code: exit_code(health), ..report })
+        report(&client.health_report().await?, call)
     }
 
     /// Reports each new state on standard error until it is time to stop. While no node responds, this waits
@@ -105,18 +85,29 @@ impl HealthArgs {
                 continue;
             };
             if self.wait && exit_code(&health) == 0 {
-                return self.report(&health, call);
+                return report(&health, call);
             }
-            console.note(self.line(&health, call)?.trim_end());
+            console.note(update(&health, call)?.trim_end());
             last_reported = Some(health);
         }
     }
+}
 
-    fn line(&self, health: &HealthReport, call: &Call<'_>) -> Result<String, CommandError> {
-        let next = |words: &str| call.session.command(words, &self.common);
-        let output = if self.common.output == Output::Name { Output::Table } else { self.common.output };
-        present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)
-    }
+fn report(health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError> {
+    let next = |words: &str| call.command(words);
+    let report =
+        call.report("Health", health, |width| render(health, now_ms(), next, width), || objects(health))?;
+    let (named, total) =
+        health.findings.iter().fold((0, 0), |sum, it| (sum.0 + it.objects.len(), sum.1 + it.count));
+    // The exit code is the verdict, however many objects are named.
+    truncation::check_names(call, named, total);
+    Ok(Report { exit_code: exit_code(health), ..report })
+}
+
+fn update(health: &HealthReport, call: &Call<'_>) -> Result<String, CommandError> {
+    let next = |words: &str| call.command(words);
+    let output = if call.common.output == Output::Name { Output::Table } else { call.common.output };
+    present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)
 }
 
 fn exit_code(health: &HealthReport) -> u8 {

@@ -9,14 +9,14 @@ use chronik_admin_types::v1::{
     RevokeKeyRequest, Right, Role,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 use chronik_util::screen::{visible, width};
 use chronik_util::units::{duration, seconds_between};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
 use crate::support::preview::validated;
@@ -48,10 +48,6 @@ pub struct ListArgs {
     /// Order of the list, with the earliest time or the highest role first [default: id]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of keys.
@@ -71,10 +67,6 @@ pub enum Sort {
 pub struct DescribeArgs {
     /// Id of the key
     pub id: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `key create`.
@@ -108,10 +100,6 @@ pub struct CreateArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `key revoke`.
@@ -124,10 +112,6 @@ pub struct RevokeArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// What a key allows.
@@ -184,7 +168,7 @@ impl KeyCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
         call.warn_if_stale(&client);
         keys.retain(|it| self.matching.matches(&it.name) || self.matching.matches(id(it)));
@@ -205,22 +189,22 @@ impl ListArgs {
         let names = || keys.iter().map(|key| id(key).to_owned()).collect();
         let table = |width| match &*keys {
             [] if self.matching.is_given() => self.matching.no_match("key"),
-            [] => call.next("There are no keys. To create one", "key create NAME --role read", &self.common),
+            [] => call.next("There are no keys. To create one", "key create NAME --role read"),
             _ => table(&keys, &uses, sort, width),
         };
         let listed: Vec<_> = keys.iter().map(|key| uses.attach(id(key), key)).collect();
-        render_response(&self.common, "Keys", &BTreeMap::from([("keys", listed)]), table, names)
+        call.report("Keys", &BTreeMap::from([("keys", listed)]), table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let keys = client.fetch(&LIST_KEYS, [], &[]).await?.keys;
         call.warn_if_stale(&client);
         let Some(key) = keys.iter().find(|key| id(key) == self.id) else {
             // The argument is not repeated, because it may be a whole key with its secret.
-            let text = format!("no key has this id; see {}", call.session.command("key list", &self.common));
+            let text = format!("no key has this id; see {}", call.command("key list"));
             return Err(CommandError::Foreign { text, code: UnknownKey, exit_code: 1 });
         };
         let uses = LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await;
@@ -238,13 +222,13 @@ impl DescribeArgs {
             head.insert(3, ("Principal", principal.clone()));
         }
         let table = |width| facts(&head) + &uses.clients(&key.id, width);
-        render_response(&self.common, "Key", &uses.attach(&key.id, key), table, || vec![key.id.clone()])
+        call.report("Key", &uses.attach(&key.id, key), table, || vec![key.id.clone()])
     }
 }
 
 impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (role, allow) = (self.role.into(), self.allow.into_iter().map(Right::from).collect());
         let bound = binding(self.principal.as_deref());
         let effect = format!("create a key of role {}{bound}", role_and_rights(role, &allow));
@@ -262,10 +246,10 @@ impl CreateArgs {
         let warning = unknown_principal(&client, request.principal.as_deref()).await;
         let report = if self.change.dry_run {
             client.dry_run(&CREATE_KEY, [], &request).await?;
-            validated(&self.common, &effect, None)?
+            validated(call, &effect, None)?
         } else {
             let key = client.send(&CREATE_KEY, [], &request).await?;
-            render_response(&self.common, "NewKey", &key, |_| created(&key), || vec![key.secret.clone()])?
+            call.report("NewKey", &key, |_| created(&key), || vec![key.secret.clone()])?
         };
         rule_warnings::print(call, warning);
         Ok(report)
@@ -289,7 +273,7 @@ struct Revoked {
 
 impl RevokeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         if call.decides(&self.change) {
             let clients =
                 LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await.clients(&self.id, width());
@@ -302,12 +286,12 @@ impl RevokeArgs {
         let request = RevokeKeyRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason };
         if self.change.dry_run {
             client.dry_run(&REVOKE_KEY, [&self.id], &request).await?;
-            return validated(&self.common, &effect, None);
+            return validated(call, &effect, None);
         }
         client.send(&REVOKE_KEY, [&self.id], &request).await?;
         let revoked = Revoked { id: self.id };
         let text = format!("Key {} is revoked.\n", revoked.id);
-        render_response(&self.common, "KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])
+        call.report("KeyRevoked", &revoked, |_| text, || vec![revoked.id.clone()])
     }
 }
 

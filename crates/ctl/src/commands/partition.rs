@@ -7,14 +7,12 @@ use chronik_admin_types::v1::{
     Recovered, TRANSFER_LEADER, TransferLeaderAnswer, TransferLeaderRequest,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{
-    CommandError, CommonArgs, FollowArgs, Report, conclude, node_id, start_moves,
-};
+use chronik_common::admin::command::{CommandError, FollowArgs, Report, conclude, node_id, start_moves};
 use chronik_util::units::{bytes, duration, grouped};
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::commands::raft;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_partition;
 use crate::support::pattern::MatchArgs;
@@ -67,10 +65,6 @@ pub struct ListArgs {
     /// Show at most this many
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// A state of a partition.
@@ -117,10 +111,6 @@ pub struct DescribeArgs {
     /// The partition.
     #[command(flatten)]
     pub which: PartitionArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `partition transfer-leader`.
@@ -138,10 +128,6 @@ pub struct TransferArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `partition move`.
@@ -165,10 +151,6 @@ pub struct MoveArgs {
     /// Options for following the operation.
     #[command(flatten)]
     pub follow: FollowArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl PartitionCommand {
@@ -184,8 +166,8 @@ impl PartitionCommand {
 
 impl ListArgs {
     /// Whether the list begins with the worst partitions, so that a user does not have to look for them.
-    fn begins_with_worst(&self) -> bool {
-        self.sort.is_none() && self.common.output.is_for_people()
+    fn begins_with_worst(&self, call: &Call<'_>) -> bool {
+        self.sort.is_none() && call.common.output.is_for_people()
     }
 
     fn is_for_all(&self) -> bool {
@@ -196,8 +178,8 @@ impl ListArgs {
             && self.state.is_empty()
     }
 
-    fn query(&self) -> Vec<(&'static str, String)> {
-        let sort = self.sort.unwrap_or(if self.begins_with_worst() { Sort::Lag } else { Sort::Name });
+    fn query(&self, call: &Call<'_>) -> Vec<(&'static str, String)> {
+        let sort = self.sort.unwrap_or(if self.begins_with_worst(call) { Sort::Lag } else { Sort::Name });
         let states: Vec<&str> = self.state.iter().map(Into::into).collect();
         [
             ("topic", self.topic.clone()),
@@ -214,21 +196,17 @@ impl ListArgs {
     }
 
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let mut found = client.fetch(&LIST_PARTITIONS, [], &self.query()).await?;
-        if self.begins_with_worst() {
+        let client = call.client()?;
+        let mut found = client.fetch(&LIST_PARTITIONS, [], &self.query(call)).await?;
+        if self.begins_with_worst(call) {
             worst_first(&mut found.partitions);
         }
         call.warn_if_stale(&client);
-        let exit_code = truncation::check_names(call, &self.common, found.partitions.len(), found.total);
+        let exit_code = truncation::check_names(call, found.partitions.len(), found.total);
         let table = |width| {
             let partitions = match (&*found.partitions, self.is_for_all()) {
-                ([], true) => {
-                    call.next("There are no topics. To create one", "topic create NAME", &self.common)
-                }
-                ([], false) => {
-                    call.next("No matching partitions. To see all", "partition list", &self.common)
-                }
+                ([], true) => call.next("There are no topics. To create one", "topic create NAME"),
+                ([], false) => call.next("No matching partitions. To see all", "partition list"),
                 (some, _) => list(some, self.sort, width),
             };
             partitions
@@ -240,8 +218,7 @@ impl ListArgs {
                 )
         };
         let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
-        render_response(&self.common, "Partitions", &found, table, names)
-            .map(|report| Report { exit_code, ..report })
+        call.report("Partitions", &found, table, names).map(|report| Report { exit_code, ..report })
     }
 }
 
@@ -256,32 +233,32 @@ pub(crate) fn worst_first(partitions: &mut [PartitionView]) {
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (topic, number) = &self.which.partition;
         let view = client.fetch(&DESCRIBE_PARTITION, [topic, &number.to_string()], &[]).await?;
         call.warn_if_stale(&client);
-        let down = raft::down_nodes(&client, &self.common).await?;
+        let down = raft::down_nodes(&client, call).await?;
         let names = || vec![format!("{topic}-{number}")];
-        render_response(&self.common, "Partition", &view, |width| describe(&view, &down, width), names)
+        call.report("Partition", &view, |width| describe(&view, &down, width), names)
     }
 }
 
 impl TransferArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (topic, number) = self.which.partition;
         call.pass(&self.change, &format!("transfer the leadership of {topic}-{number}"), Risk::Harmless)?;
         let dry_run = self.change.dry_run;
         let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
         let moved = client.send(&TRANSFER_LEADER, [&topic, &number.to_string()], &request).await?;
         let names = || vec![format!("{topic}-{number}")];
-        render_response(&self.common, "LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
+        call.report("LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)
     }
 }
 
 impl MoveArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (topic, number) = self.which.partition;
         let nodes = if self.replicas.len() == 1 { "node" } else { "the nodes" };
         let effect = format!("move {topic}-{number} to {nodes} {}", ids(&self.replicas));
@@ -302,7 +279,7 @@ impl MoveArgs {
         } else {
             start_moves(&client, session.console, &effect, self.yes, send).await?
         };
-        conclude(view, &client, &self.follow, &self.common, session).await
+        conclude(view, &client, &self.follow, &call.common, session).await
     }
 }
 

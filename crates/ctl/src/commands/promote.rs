@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::{ArchiveIncomplete, PrimaryActive};
 use chronik_admin_types::v1::{PROMOTE, PromoteRequest, Promoted};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, visible};
 use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::validated;
 
@@ -39,15 +39,11 @@ pub struct PromoteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl PromoteArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = "promote the standby";
         call.pass(&self.change, effect, Risk::Destructive)?;
         let request = PromoteRequest {
@@ -59,7 +55,7 @@ impl PromoteArgs {
         };
         if self.change.dry_run {
             client.dry_run(&PROMOTE, [], &request).await?;
-            let report = validated(&self.common, effect, None)?;
+            let report = validated(call, effect, None)?;
             let losses = overridden(&client, &request).await?;
             for loss in &losses {
                 call.session.console.note(&visible(&format!("Warning: {loss}.")));
@@ -76,8 +72,7 @@ impl PromoteArgs {
             promotion.await?
         };
         let shown = |width| render_promoted(&promoted, width);
-        let report =
-            render_response(&self.common, "Promoted", &promoted, shown, || vec![promoted.cluster.clone()])?;
+        let report = call.report("Promoted", &promoted, shown, || vec![promoted.cluster.clone()])?;
         Ok(Report { exit_code: exit_code(&promoted, self.without_archive), ..report })
     }
 }

@@ -7,10 +7,10 @@ use chronik_admin_types::v1::{
     ALTER_QUOTA, AlterQuotaRequest, DELETE_QUOTA, DeleteQuotaRequest, LIST_QUOTAS, QuotaEntity, QuotaView,
     Quotas, quota_entity_text,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use clap::{Args, Subcommand, ValueEnum};
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
 use crate::support::pattern::MatchArgs;
@@ -41,10 +41,6 @@ pub struct ListArgs {
     /// Sort by name, or by a limit (highest first)
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The order of a list of quotas.
@@ -115,10 +111,6 @@ pub struct SetArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `quota delete`.
@@ -136,10 +128,6 @@ pub struct DeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl QuotaCommand {
@@ -154,7 +142,7 @@ impl QuotaCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?;
         let matches = |name: &Option<String>| self.matching.matches(name.as_deref().unwrap_or_default());
         quotas.quotas.retain(|quota| quota.entity.values().any(matches));
@@ -171,16 +159,16 @@ impl ListArgs {
         let names = || quotas.quotas.iter().map(|quota| quota_entity_text(&quota.entity)).collect();
         let table = |width| match &*quotas.quotas {
             [] if self.matching.is_given() => self.matching.no_match("quota"),
-            [] => call.next(UNLIMITED, "quota set --user NAME producer_byte_rate=10485760", &self.common),
+            [] => call.next(UNLIMITED, "quota set --user NAME producer_byte_rate=10485760"),
             _ => table(&quotas, width),
         };
-        render_response(&self.common, "Quotas", &quotas, table, names)
+        call.report("Quotas", &quotas, table, names)
     }
 }
 
 impl SetArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let entity = self.entity.into_entity();
         let effect = format!("set the quota for {}", quota_entity_text(&entity));
         call.pass(&self.change, &effect, Risk::Harmless)?;
@@ -193,10 +181,10 @@ impl SetArgs {
         };
         let report = if self.change.dry_run {
             client.dry_run(&ALTER_QUOTA, [], &request).await?;
-            validated(&self.common, &effect, None)?
+            validated(call, &effect, None)?
         } else {
             let quota = client.send(&ALTER_QUOTA, [], &request).await?;
-            undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common)
+            undo::with_hint(quota_report(call, &quota, "")?, call, &client)
         };
         rule_warnings::print(call, rule_warnings::of_quota(&request.entity));
         Ok(report)
@@ -205,7 +193,7 @@ impl SetArgs {
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let entity = self.entity.into_entity();
         let effect = format!("delete the quota for {}", quota_entity_text(&entity));
         // Clients that the quota has held back are not limited any more.
@@ -215,24 +203,19 @@ impl DeleteArgs {
             let request = DeleteQuotaRequest { entity, dry_run: self.change.dry_run, reason };
             if self.change.dry_run {
                 client.dry_run(&DELETE_QUOTA, [], &request).await?;
-                return validated(&self.common, &effect, None);
+                return validated(call, &effect, None);
             }
             let quota = client.send(&DELETE_QUOTA, [], &request).await?;
-            return Ok(undo::with_hint(
-                quota_report(&self.common, &quota, "no longer ")?,
-                call,
-                &client,
-                &self.common,
-            ));
+            return Ok(undo::with_hint(quota_report(call, &quota, "no longer ")?, call, &client));
         }
         let limits = self.limits.into_iter().map(|name| (name, None)).collect();
         let request = AlterQuotaRequest { entity, limits, dry_run: self.change.dry_run, reason };
         if self.change.dry_run {
             client.dry_run(&ALTER_QUOTA, [], &request).await?;
-            return validated(&self.common, &effect, None);
+            return validated(call, &effect, None);
         }
         let quota = client.send(&ALTER_QUOTA, [], &request).await?;
-        Ok(undo::with_hint(quota_report(&self.common, &quota, "")?, call, &client, &self.common))
+        Ok(undo::with_hint(quota_report(call, &quota, "")?, call, &client))
     }
 }
 
@@ -255,13 +238,13 @@ fn limit(text: &str) -> Result<(String, f64)> {
     Ok((name.to_owned(), quota_limit(name, number)?))
 }
 
-fn quota_report(common: &CommonArgs, quota: &QuotaView, no_longer: &str) -> Result<Report, CommandError> {
+fn quota_report(call: &Call<'_>, quota: &QuotaView, no_longer: &str) -> Result<Report, CommandError> {
     let name = quota_entity_text(&quota.entity);
     let sentence = match &quota.limits {
         limits if limits.is_empty() => format!("There are no limits for {name}.\n"),
         limits => format!("On each node, {name} is {no_longer}limited to {}.\n", listed(limits)),
     };
-    render_response(common, "QuotaView", quota, |_| sentence, || vec![name.clone()])
+    call.report("QuotaView", quota, |_| sentence, || vec![name.clone()])
 }
 
 fn listed(limits: &BTreeMap<String, f64>) -> String {

@@ -6,12 +6,12 @@ use chronik_admin_types::v1::{
     DESCRIBE_RAFT_GROUP, Follower, LIST_NODES, LIST_RAFT_GROUPS, RaftGroups, RaftView,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::{bytes, duration, entries};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, known, missing_or_unreported, more, number, render, text, word};
 use crate::support::{completion, truncation};
@@ -44,10 +44,6 @@ pub struct ListArgs {
     /// Show at most this many
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub limit: u32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The order of a list of groups.
@@ -66,10 +62,6 @@ pub struct DescribeArgs {
     /// Name of the group: __metadata, or a partition such as orders-3
     #[arg(add = completion::raft_groups())]
     pub name: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl RaftCommand {
@@ -83,17 +75,17 @@ impl RaftCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut query = vec![("limit", self.limit.to_string())];
         query.extend(self.topic.map(|topic| ("topic", topic)));
         query.extend(self.matching.patterns.iter().map(|pattern| ("match", pattern.clone())));
         query.extend(self.sort.map(|sort| ("sort", word(sort))));
         let mut groups = client.fetch(&LIST_RAFT_GROUPS, [], &query).await?;
-        if self.sort.is_none() && self.common.output.is_for_people() {
+        if self.sort.is_none() && call.common.output.is_for_people() {
             groups.groups.sort_by_key(|group| (group.name != "__metadata", Reverse(worst(group))));
         }
-        let down = down_nodes(&client, &self.common).await?;
-        let exit_code = truncation::check_names(call, &self.common, groups.groups.len(), groups.total);
+        let down = down_nodes(&client, call).await?;
+        let exit_code = truncation::check_names(call, groups.groups.len(), groups.total);
         call.warn_if_stale(&client);
         if groups.unknown_groups.len() >= self.limit as usize {
             call.session.console.note("The unreported partitions are counted only up to --limit.");
@@ -103,27 +95,20 @@ impl ListArgs {
             [] if self.matching.is_given() && groups.unknown_groups.is_empty() => {
                 self.matching.no_match("Raft group")
             }
-            [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list", &self.common),
+            [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list"),
             _ => list(&groups, &down, width),
         };
-        render_response(&self.common, "RaftGroups", &groups, table, names)
-            .map(|report| Report { exit_code, ..report })
+        call.report("RaftGroups", &groups, table, names).map(|report| Report { exit_code, ..report })
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let group = client.fetch(&DESCRIBE_RAFT_GROUP, [&self.name], &[]).await?;
-        let down = down_nodes(&client, &self.common).await?;
+        let down = down_nodes(&client, call).await?;
         call.warn_if_stale(&client);
-        render_response(
-            &self.common,
-            "RaftGroup",
-            &group,
-            |width| describe(&group, &down, width),
-            || vec![group.name.clone()],
-        )
+        call.report("RaftGroup", &group, |width| describe(&group, &down, width), || vec![group.name.clone()])
     }
 }
 
@@ -141,8 +126,8 @@ const LIST: [Column; 8] = [
 ];
 
 /// The nodes that a table marks as down. The follower of an idle group lacks no entry even if it is dead.
-pub(crate) async fn down_nodes(client: &AdminClient, common: &CommonArgs) -> Result<Vec<i32>, CommandError> {
-    if !common.output.is_for_people() {
+pub(crate) async fn down_nodes(client: &AdminClient, call: &Call<'_>) -> Result<Vec<i32>, CommandError> {
+    if !call.common.output.is_for_people() {
         return Ok(Vec::new());
     }
     let nodes = client.fetch(&LIST_NODES, [], &[]).await?.into_views();

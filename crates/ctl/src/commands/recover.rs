@@ -5,11 +5,11 @@
 use chronik_admin_types::v1::{
     PartitionRecovery, RECOVER_PARTITIONS, RecoveryReport, RecoveryRequest, ReplicaLog,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::screen::{hanging, line, paragraph};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{Column, ids, known, number, render, text};
@@ -42,15 +42,11 @@ pub struct RecoverArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl RecoverArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let request = |dry_run| RecoveryRequest {
             lost: self.lost.clone(),
             give_up_damaged: self.give_up_damaged,
@@ -73,11 +69,11 @@ impl RecoverArgs {
             found = client.send(&RECOVER_PARTITIONS, [], &request(false)).await?;
         }
         let names = || found.partitions.iter().map(name).collect();
-        let next = |purpose: &str, words: &str| call.next(purpose, words, &self.common);
+        let next = |purpose: &str, words: &str| call.next(purpose, words);
         let table = |width| {
             with_warnings(render_recovery(&found, &self.lost, goes_on, next, width), &found.warnings, width)
         };
-        let report = render_response(&self.common, "Recovery", &found, table, names)?;
+        let report = call.report("Recovery", &found, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
         let is_incomplete = goes_on && (!found.warnings.is_empty() || found.archive_trouble.is_some());
         Ok(Report { exit_code: if is_blocked || is_incomplete { BLOCKED } else { 0 }, ..report })

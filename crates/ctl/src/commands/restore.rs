@@ -4,14 +4,14 @@ use chronik_admin_types::v1::{
     BACKUP_STATUS, BackupStatus, LIST_TOPICS, RESTORE, RestoreRequest, RestoreResult, StoppedRestore,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Console, Report};
+use chronik_common::admin::command::{CommandError, Console, Report};
 use chronik_util::input::seconds;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::grouped;
 use clap::Args;
 
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::with_instant;
 use crate::support::table::{Column, number, prose, render, text};
@@ -67,15 +67,11 @@ pub struct RestoreArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl RestoreArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let what =
             self.topic.as_ref().map_or_else(|| "all topics".to_owned(), |topic| format!("topic {topic}"));
         // Users and access control lists of a standby become those of the other cluster.
@@ -116,8 +112,8 @@ impl RestoreArgs {
             let topics = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
             topics.map(|topic| topic.topic.clone()).collect()
         };
-        let report = render_response(&self.common, "Restored", &restored, shown, names)?;
-        let report = with_instant(report, self.at, &self.change, &self.common);
+        let report = call.report("Restored", &restored, shown, names)?;
+        let report = with_instant(report, self.at, &self.change, call);
         let exit_code = interruption.unwrap_or(if restored.is_complete() { 0 } else { INCOMPLETE });
         Ok(Report { exit_code, ..report })
     }

@@ -61,7 +61,7 @@ pub struct TopArgs {
     #[arg(long)]
     pub mouse: bool,
 
-    /// Connection options.
+    /// Connection options. They are declared here to precede the others in the help.
     #[command(flatten)]
     pub common: CommonArgs,
 
@@ -100,7 +100,7 @@ impl TopArgs {
         let client = match self.replay {
             // A recording is shown without a cluster, and without a key for one.
             Some(_) => AdminClient::new(Vec::new(), None).map_err(CommandError::Internal),
-            None => call.client(&self.common),
+            None => call.client(),
         };
         if self.rw {
             may_arm(call)?;
@@ -191,7 +191,7 @@ mod tests {
     fn armed(in_use: Option<&InUse>, types: Option<&'static str>) -> Result<(), String> {
         let environment = Environment::default();
         let session = Session { program: "chronikctl", environment: &environment, console: &Person(types) };
-        may_arm(&Call { session: &session, in_use, target: Target::default() })
+        may_arm(&Call { session: &session, in_use, common: CommonArgs::default(), target: Target::default() })
             .map_err(|error| error.to_string())
     }
 

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{RACK_TRAFFIC, RackTraffic, TrafficFlow, TrafficSaving};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, grouped};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::table::{Column, known, missing, number, prose, render, text};
 use crate::support::{completion, truncation};
 
@@ -41,10 +41,6 @@ pub struct TrafficArgs {
     /// Show at most this many flows and savings
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LIMIT)))]
     pub limit: u32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl TrafficArgs {
@@ -57,16 +53,11 @@ impl TrafficArgs {
             ("limit", Some((self.limit + 1).min(MAX_LIMIT).to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let mut traffic = call.client(&self.common)?.fetch_current(&RACK_TRAFFIC, [], &query).await?;
+        let mut traffic = call.client()?.fetch_current(&RACK_TRAFFIC, [], &query).await?;
         let note = truncate(&mut traffic, self.limit as usize);
-        let report = render_response(
-            &self.common,
-            "RackTraffic",
-            &traffic,
-            |width| tables(&traffic, width),
-            || traffic.racks.clone(),
-        )?;
-        Ok(truncation::with_note(report, note, call, &self.common))
+        let report =
+            call.report("RackTraffic", &traffic, |width| tables(&traffic, width), || traffic.racks.clone())?;
+        Ok(truncation::with_note(report, note, call))
     }
 }
 
@@ -84,12 +75,8 @@ pub(crate) struct Excerpt(RackTraffic);
 
 impl Excerpt {
     /// Empty if a script reads the output, or if the request fails.
-    pub(crate) async fn fetch(
-        client: &AdminClient,
-        common: &CommonArgs,
-        mut query: Vec<(&str, String)>,
-    ) -> Self {
-        if !common.output.is_for_people() {
+    pub(crate) async fn fetch(client: &AdminClient, call: &Call<'_>, mut query: Vec<(&str, String)>) -> Self {
+        if !call.common.output.is_for_people() {
             return Self::default();
         }
         query.push(("limit", EXCERPT_FLOWS.to_string()));

@@ -10,13 +10,13 @@ use chronik_admin_types::v1::{
     AcknowledgedTransactions, DESCRIBE_TOPIC, LIST_TRANSACTIONS, TransactionList, TransactionView,
 };
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 use chronik_util::screen::{broken, visible, width};
 use chronik_util::units::{count, duration, seconds_between};
 use clap::{Args, Subcommand, ValueEnum};
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
@@ -57,10 +57,6 @@ pub struct ListArgs {
     /// Order of the list, with the largest first [default: age]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of transactions.
@@ -85,10 +81,6 @@ pub struct AbortArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `transaction acknowledge`.
@@ -101,10 +93,6 @@ pub struct AcknowledgeArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl TransactionCommand {
@@ -119,7 +107,7 @@ impl TransactionCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut found = client.fetch(&LIST_TRANSACTIONS, [], &[]).await?;
         call.warn_if_stale(&client);
         if let Some(topic) = &self.topic {
@@ -161,13 +149,13 @@ impl ListArgs {
             }
             _ => list(&found, self.topic.as_deref(), now_ms(), width),
         };
-        render_response(&self.common, "Transactions", &found, table, names)
+        call.report("Transactions", &found, table, names)
     }
 }
 
 impl AbortArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let reason = self.change.intent.reason.clone();
         let mut request = AbortTransactionRequest {
             transactional_id: self.id.clone(),
@@ -197,13 +185,13 @@ impl AbortArgs {
                 format!("The transaction of {} is aborted.\n", chronik_util::screen::visible(&id))
             }
         };
-        render_response(&self.common, "TransactionAborted", &aborted, table, || vec![self.id.clone()])
+        call.report("TransactionAborted", &aborted, table, || vec![self.id.clone()])
     }
 }
 
 impl AcknowledgeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, reason) = (call.client(&self.common)?, self.change.intent.reason.clone());
+        let (client, reason) = (call.client()?, self.change.intent.reason.clone());
         let mut request = AcknowledgeTransactionsRequest { until_ms: None, dry_run: true, reason };
         if call.decides(&self.change) {
             let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
@@ -225,7 +213,7 @@ impl AcknowledgeArgs {
             }
         };
         let names = || acknowledged.released.clone();
-        render_response(&self.common, "TransactionsAcknowledged", &acknowledged, table, names)
+        call.report("TransactionsAcknowledged", &acknowledged, table, names)
     }
 }
 

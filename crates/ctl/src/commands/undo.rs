@@ -4,13 +4,13 @@ use std::cell::Cell;
 
 use chronik_admin_types::v1::{Effect, Object, UNDO, UndoOutcome, UndoRequest, UndoResult};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, width};
 use clap::Args;
 
 use crate::support::INCOMPLETE;
 use crate::support::bulk::{BulkChange, Objects};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::ChangeArgs;
 use crate::support::preview::{self, Preview};
 use crate::support::table::{Column, facts, known, prose, render, text};
@@ -28,15 +28,11 @@ pub struct UndoArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl UndoArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let [id] = &*self.ids else { return self.undo_all(call, &client).await };
         let mut request = UndoRequest { dry_run: true, reason: self.change.intent.reason.clone() };
         let what = format!("undo change {id}");
@@ -54,15 +50,13 @@ impl UndoArgs {
         request.dry_run = self.change.dry_run;
         let undone = client.send(&UNDO, [id], &request).await?;
         let table = |width| describe(&undone, width) + verdict(&undone);
-        let report = render_response(&self.common, "ChangeUndone", &undone, table, || {
-            vec![undone.object.to_string()]
-        })?;
+        let report = call.report("ChangeUndone", &undone, table, || vec![undone.object.to_string()])?;
         let exit_code = if is_incomplete(&undone) { INCOMPLETE } else { 0 };
-        Ok(with_hint(Report { exit_code, ..report }, call, &client, &self.common))
+        Ok(with_hint(Report { exit_code, ..report }, call, &client))
     }
 
     async fn undo_all(&self, call: &Call<'_>, client: &AdminClient) -> Result<Report, CommandError> {
-        let Self { ids, change, common } = self;
+        let Self { ids, change } = self;
         let has_incomplete = Cell::new(false);
         let send = async |id: &str, dry_run| {
             let request = UndoRequest { dry_run, reason: change.intent.reason.clone() };
@@ -70,8 +64,7 @@ impl UndoArgs {
             has_incomplete.set(has_incomplete.get() || is_incomplete(&result));
             Ok(summary(&result))
         };
-        let bulk =
-            BulkChange { objects: Objects::Changes(ids), verb: "undo", is_final: false, change, common };
+        let bulk = BulkChange { objects: Objects::Changes(ids), verb: "undo", is_final: false, change };
         let mut report = bulk.run(call, client, send).await?;
         if report.exit_code == 0 && has_incomplete.get() {
             report.exit_code = INCOMPLETE;

@@ -9,13 +9,13 @@ use chronik_admin_types::v1::{
     CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_USERS,
     NewPassword, SET_PASSWORD, SetPasswordRequest, USER_USAGE, UserView,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::CommandLine;
 use chronik_util::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants;
 use crate::support::input::password_file;
@@ -52,10 +52,6 @@ pub struct ListArgs {
     /// Order of the list, with the longest unused first [default: name]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of users.
@@ -71,10 +67,6 @@ pub enum Sort {
 pub struct DescribeArgs {
     /// Name of the user
     pub name: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `user create`.
@@ -88,10 +80,6 @@ pub struct CreateArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The user and the password source.
@@ -123,10 +111,6 @@ pub struct PasswordArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `user delete`.
@@ -139,10 +123,6 @@ pub struct DeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl UserCommand {
@@ -159,7 +139,7 @@ impl UserCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut users = client.fetch(&LIST_USERS, [], &[]).await?.users;
         call.warn_if_stale(&client);
         users.retain(|user| self.matching.matches(&user.name));
@@ -174,25 +154,21 @@ impl ListArgs {
         let names = || users.iter().map(|user| user.name.clone()).collect();
         let table = |width| match &*users {
             [] if self.matching.is_given() => self.matching.no_match("user"),
-            [] => call.next("There are no users. To create one", "user create NAME", &self.common),
+            [] => call.next("There are no users. To create one", "user create NAME"),
             _ => table(&users, &uses, width),
         };
         let listed: Vec<_> = users.iter().map(|user| uses.attach(&user.name, user)).collect();
-        render_response(&self.common, "Users", &BTreeMap::from([("users", listed)]), table, names)
+        call.report("Users", &BTreeMap::from([("users", listed)]), table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, name) = (call.client(&self.common)?, &self.name);
+        let (client, name) = (call.client()?, &self.name);
         let users = client.fetch(&LIST_USERS, [], &[]).await?.users;
         call.warn_if_stale(&client);
         let Some(user) = users.iter().find(|user| user.name == *name) else {
-            let text = format!(
-                "there is no user {}; see {}",
-                visible(name),
-                call.session.command("user list", &self.common)
-            );
+            let text = format!("there is no user {}; see {}", visible(name), call.command("user list"));
             return Err(CommandError::Foreign { text, code: UnknownUser, exit_code: 1 });
         };
         let uses = LastUses::fetch(&client, &USER_USAGE, Some(name)).await;
@@ -210,13 +186,13 @@ impl DescribeArgs {
             head.push(("Its last use", uses.fact(name, OLD_PASSWORD)));
         }
         let table = |width| facts(&head) + &uses.clients(name, width);
-        render_response(&self.common, "User", &uses.attach(name, user), table, || vec![name.clone()])
+        call.report("User", &uses.attach(name, user), table, || vec![name.clone()])
     }
 }
 
 impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("create user {}", self.given.name);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let password = self.given.password()?;
@@ -228,19 +204,19 @@ impl CreateArgs {
         };
         if self.change.dry_run {
             client.dry_run(&CREATE_USER, [], &request).await?;
-            let report = validated(&self.common, &effect, None)?;
+            let report = validated(call, &effect, None)?;
             warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
         }
         let new = client.send(&CREATE_USER, [], &request).await?;
         warn_of_spaces(call, request.password.as_deref());
-        shown(&self.common, &new, "is created")
+        shown(call, &new, "is created")
     }
 }
 
 impl PasswordArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("change the password of {}", self.given.name);
         let keeps_current = self.keep_old.is_some_and(|time| !time.is_zero());
         let set_passwords = BTreeMap::from([(self.given.name.clone(), keeps_current)]);
@@ -258,7 +234,7 @@ impl PasswordArgs {
         };
         if self.change.dry_run {
             client.dry_run(&SET_PASSWORD, [&self.given.name], &request).await?;
-            let report = validated(&self.common, &effect, Some(&affected))?;
+            let report = validated(call, &effect, Some(&affected))?;
             dependants::warn(call, &self.change, &affected);
             warn_of_spaces(call, request.password.as_deref());
             return Ok(report);
@@ -269,13 +245,9 @@ impl PasswordArgs {
         // Standard output ends with the password, which scripts may rely on.
         if new.old_password_until_ms.is_some() && call.session.console.is_attended() {
             let describe = CommandLine::new("user describe").operand(&new.name).to_string();
-            call.session.console.note(&call.next(
-                "To see who still uses the old password",
-                &describe,
-                &self.common,
-            ));
+            call.session.console.note(&call.next("To see who still uses the old password", &describe));
         }
-        shown(&self.common, &new, "has a new password")
+        shown(call, &new, "has a new password")
     }
 }
 
@@ -293,9 +265,8 @@ impl GivenArgs {
     }
 }
 
-fn shown(common: &CommonArgs, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
-    render_response(
-        common,
+fn shown(call: &Call<'_>, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
+    call.report(
         "NewPassword",
         new,
         |_| render_password(new, done),
@@ -313,10 +284,10 @@ struct Deleted<'a> {
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, name) = (call.client(&self.common)?, &self.name);
+        let (client, name) = (call.client()?, &self.name);
         let effect = format!("delete user {name}");
         let remaining = |rules: Option<&UserRules>, width| match rules {
-            Some(rules) => rules.render(name, call, &self.common, width),
+            Some(rules) => rules.render(name, call, width),
             None => "\nIts ACLs and quotas stay, but the node did not list them.\n".to_owned(),
         };
         let preview = async || remaining(UserRules::fetch(&client, name).await.ok().as_ref(), width());
@@ -329,8 +300,8 @@ impl DeleteArgs {
             DeleteUserRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason.clone() };
         if self.change.dry_run {
             client.dry_run(&DELETE_USER, [name], &request).await?;
-            let mut report = validated(&self.common, &effect, Some(&affected))?;
-            if self.common.output.is_for_people() {
+            let mut report = validated(call, &effect, Some(&affected))?;
+            if call.common.output.is_for_people() {
                 report.text += &dependants::render_verdict(&affected, width());
                 report.text += &preview().await;
             }
@@ -354,7 +325,7 @@ impl DeleteArgs {
             )
         };
         let deleted = Deleted { name, remaining: rules.as_ref() };
-        render_response(&self.common, "UserDeleted", &deleted, text, || vec![name.clone()])
+        call.report("UserDeleted", &deleted, text, || vec![name.clone()])
     }
 }
 

@@ -6,14 +6,14 @@ use std::collections::BTreeSet;
 
 use chronik_admin_types::ErrorCode::NoMatch;
 use chronik_admin_types::v1::{LIST_GROUPS, LIST_TOPICS};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line, width};
 use chronik_util::units::count;
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 
-use super::call::{Call, render_response};
+use super::call::Call;
 use super::confirm::{ChangeArgs, Risk};
 use super::pattern::MatchArgs;
 use super::preview::DRY_RUN;
@@ -41,7 +41,6 @@ pub(crate) struct BulkChange<'a> {
     /// Whether the user confirms by typing the number of objects.
     pub is_final: bool,
     pub change: &'a ChangeArgs,
-    pub common: &'a CommonArgs,
 }
 
 #[derive(Serialize)]
@@ -123,7 +122,7 @@ impl BulkChange<'_> {
         let ids: Vec<_> =
             outcome.objects.iter().flat_map(|object| &object.undo_ids).map(String::as_str).collect();
         if ids.len() > 1 {
-            end += &call.next("To undo all of them", &format!("undo {}", ids.join(" ")), self.common);
+            end += &call.next("To undo all of them", &format!("undo {}", ids.join(" ")));
         }
         self.report(call, &outcome, &end)
     }
@@ -174,7 +173,7 @@ impl BulkChange<'_> {
             line(&mut out, format_args!("{}", object.name));
             hanging(&mut out, "  ", &state, width);
             for id in &object.undo_ids {
-                let undo = call.session.command(&format!("undo {id}"), self.common);
+                let undo = call.command(&format!("undo {id}"));
                 line(&mut out, format_args!("  to undo: {undo}"));
             }
         }
@@ -190,7 +189,7 @@ impl BulkChange<'_> {
             listed.map(|object| object.name.clone()).collect()
         };
         let table = |width| self.render(call, outcome, width) + end;
-        let report = render_response(self.common, "BulkChange", outcome, table, names)?;
+        let report = call.report("BulkChange", outcome, table, names)?;
         Ok(Report { exit_code: outcome.has_failed().into(), ..report })
     }
 }

@@ -17,6 +17,8 @@ pub struct Call<'c> {
     pub session: &'c Session<'c>,
     /// The context in use, if there is one.
     pub in_use: Option<&'c InUse>,
+    /// The global flags. Of a command that calls no cluster, only the output format is set.
+    pub common: CommonArgs,
     /// The cluster that the command addresses.
     pub target: Target,
 }
@@ -24,13 +26,13 @@ pub struct Call<'c> {
 impl Call<'_> {
     /// Returns a client for the nodes that flags, `--context`, variables, another context and the configuration name, in
     /// this order.
-    pub fn client(&self, common: &CommonArgs) -> Result<AdminClient, CommandError> {
+    pub fn client(&self) -> Result<AdminClient, CommandError> {
         let environment = self.session.environment;
-        let mut client = self.session.client(common)?;
+        let mut client = self.session.client(&self.common)?;
         // A context also applies to nodes that flags or a variable name, and these may belong to another cluster.
         if let Some(InUse { name, context, .. }) = self.in_use
-            && common.admin.is_empty()
-            && common.config.is_none()
+            && self.common.admin.is_empty()
+            && self.common.config.is_none()
             && environment.get("CHRONIK_ADMIN_URL") == Some(&context.admin.join(","))
         {
             client = client.in_context(name);
@@ -101,9 +103,26 @@ impl Call<'_> {
         self.in_use.is_some_and(|in_use| in_use.context.protected)
     }
 
+    /// Returns a command line for the user to run next. It asks the same nodes as this command.
+    pub fn command(&self, words: &str) -> String {
+        self.session.command(words, &self.common)
+    }
+
     /// Returns the next command to run, below a line that states its purpose.
-    pub fn next(&self, purpose: &str, words: &str, common: &CommonArgs) -> String {
-        self.session.next(purpose, words, common)
+    pub fn next(&self, purpose: &str, words: &str) -> String {
+        self.session.next(purpose, words, &self.common)
+    }
+
+    /// Renders a response in the requested output format. `table` gets the width that it may take.
+    pub fn report<T: Serialize>(
+        &self,
+        kind: &str,
+        body: &T,
+        table: impl FnOnce(Option<u16>) -> String,
+        names: impl FnOnce() -> Vec<String>,
+    ) -> Result<Report, CommandError> {
+        let text = present(self.common.output, kind, body, table, names)?;
+        Ok(Report { text, exit_code: 0 })
     }
 
     /// Warns the user if the response came from a node without a quorum.
@@ -114,18 +133,6 @@ impl Call<'_> {
                 .note("No node has a quorum: the following is one node's last known state and may be stale.");
         }
     }
-}
-
-/// Renders a response in the requested output format. `table` gets the width that it may take.
-pub fn render_response<T: Serialize>(
-    common: &CommonArgs,
-    kind: &str,
-    body: &T,
-    table: impl FnOnce(Option<u16>) -> String,
-    names: impl FnOnce() -> Vec<String>,
-) -> Result<Report, CommandError> {
-    let text = present(common.output, kind, body, table, names)?;
-    Ok(Report { text, exit_code: 0 })
 }
 
 /// Returns the end of a help text: examples, variables and exit codes.

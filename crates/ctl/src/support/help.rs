@@ -1,7 +1,8 @@
-//! Groups the commands and the flags in `--help`.
+//! Gives the commands their global flags, and groups the commands and the flags in `--help`.
 
-use chronik_common::admin::command::CommonArgs;
-use clap::{Arg, Args, Command};
+use chronik_common::admin::command::{CommonArgs, LOCAL_COMMANDS};
+use clap::builder::{Resettable, StyledStr};
+use clap::{ArgGroup, Args, Command, Id};
 
 /// The heading of the flags that every command takes that calls a cluster.
 pub const GLOBAL_FLAGS: &str = "Global flags";
@@ -24,11 +25,27 @@ pub fn with_subjects(root: Command, subjects: &[(&str, &[&str])]) -> Command {
     root.help_template(lines.join("\n"))
 }
 
-/// Moves the flags of [`CommonArgs`] under [`GLOBAL_FLAGS`], in this command and all below it.
+/// Gives a top-level command the flags of [`CommonArgs`], unless it calls no cluster.
 pub fn with_global_flags(command: Command) -> Command {
+    if LOCAL_COMMANDS.contains(&command.get_name()) { command } else { with_common_args(command) }
+}
+
+/// Lists the flags under [`GLOBAL_FLAGS`] in each innermost command. One that does not declare them gets them last.
+fn with_common_args(mut command: Command) -> Command {
+    if command.has_subcommands() {
+        return command.mut_subcommands(with_common_args);
+    }
+    if common_ids(&command).is_empty() {
+        // The derived code replaces the description by that of the struct.
+        let about = Resettable::<StyledStr>::from(command.get_about().cloned());
+        let long_about = Resettable::<StyledStr>::from(command.get_long_about().cloned());
+        command = CommonArgs::augment_args(command).about(about).long_about(long_about);
+    }
+    let ids = common_ids(&command);
+    command.mut_args(|flag| if ids.contains(flag.get_id()) { flag.help_heading(GLOBAL_FLAGS) } else { flag })
+}
+
+fn common_ids(command: &Command) -> Vec<Id> {
     let common = command.get_groups().find(|group| Some(group.get_id()) == CommonArgs::group_id().as_ref());
-    let ids: Vec<_> = common.into_iter().flat_map(clap::ArgGroup::get_args).cloned().collect();
-    let regroup =
-        |flag: Arg| if ids.contains(flag.get_id()) { flag.help_heading(GLOBAL_FLAGS) } else { flag };
-    command.mut_args(regroup).mut_subcommands(with_global_flags)
+    common.into_iter().flat_map(ArgGroup::get_args).cloned().collect()
 }

@@ -4,12 +4,12 @@
 //! before an error that a script parses.
 
 use chronik_admin_types::v1::{DependantList, Hazard, Hazards};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, width};
 use serde::Serialize;
 
-use super::call::{Call, render_response};
+use super::call::Call;
 use super::confirm::{ChangeArgs, Risk};
 use super::dependants::WithDependants;
 use super::time;
@@ -59,9 +59,9 @@ pub(crate) fn with_instant(
     mut report: Report,
     ms: Option<i64>,
     change: &ChangeArgs,
-    common: &CommonArgs,
+    call: &Call<'_>,
 ) -> Report {
-    if let Some(ms) = ms.filter(|_| change.dry_run && common.output.is_for_people()) {
+    if let Some(ms) = ms.filter(|_| change.dry_run && call.common.output.is_for_people()) {
         report.text.insert_str(0, &format!("Time: {} UTC\n\n", time::moment(ms)));
     }
     report
@@ -94,14 +94,13 @@ struct Validated<'a> {
 
 /// Reports a dry run that has passed, and has no plan to show. JSON and YAML get the dependants.
 pub(crate) fn validated(
-    common: &CommonArgs,
+    call: &Call<'_>,
     what: &str,
     dependants: Option<&DependantList>,
 ) -> Result<Report, CommandError> {
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
-    render_response(
-        common,
+    call.report(
         "DryRun",
         &WithDependants { result: &Validated { change: what, dry_run: true }, dependants },
         |_| text + DRY_RUN,

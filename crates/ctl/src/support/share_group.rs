@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{GroupInfo, GroupPartition, ShareDetail, SharePartition};
-use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{explain_share, holder, in_flight, stuck_partition};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line};
@@ -153,16 +152,11 @@ fn skip_command(group: &GroupInfo, share: &ShareDetail) -> Option<CommandLine> {
 }
 
 /// Suggests the commands for a record that holds up a window, and for discarded records.
-pub(crate) fn next_steps(
-    group: &GroupInfo,
-    share: &ShareDetail,
-    call: &Call<'_>,
-    common: &CommonArgs,
-) -> String {
+pub(crate) fn next_steps(group: &GroupInfo, share: &ShareDetail, call: &Call<'_>) -> String {
     let (name, mut out) = (&group.summary.group, String::new());
     let mut suggest = |purpose, command: CommandLine| {
         out.push('\n');
-        out += &call.next(purpose, &command.to_string(), common);
+        out += &call.next(purpose, &command.to_string());
     };
     if let Some(skip) = skip_command(group, share) {
         suggest("To discard the record that holds up the window", skip);

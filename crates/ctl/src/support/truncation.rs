@@ -1,7 +1,7 @@
 //! Reports that a list is incomplete: below a table, or on standard error if a script reads the output.
 
 use chronik_admin_types::v1::Truncation;
-use chronik_common::admin::command::{CommonArgs, Output, Report};
+use chronik_common::admin::command::{Output, Report};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::grouped;
 
@@ -38,11 +38,11 @@ fn exact(ms: i64) -> String {
 }
 
 /// Adds a note to the output of a command.
-pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>, common: &CommonArgs) -> Report {
+pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>) -> Report {
     match note {
         // A filter such as grep would drop the note from standard output.
         Some(note)
-            if common.output.is_for_people() && std::io::IsTerminal::is_terminal(&std::io::stdout()) =>
+            if call.common.output.is_for_people() && std::io::IsTerminal::is_terminal(&std::io::stdout()) =>
         {
             report.text.push('\n');
             hanging(&mut report.text, "", &note, width());
@@ -54,8 +54,8 @@ pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>, comm
 }
 
 /// Reports if `-o name` prints a part of a list, and returns the exit code. The other formats include the total.
-pub fn check_names(call: &Call<'_>, common: &CommonArgs, shown: usize, total: u64) -> u8 {
-    if common.output != Output::Name || shown as u64 >= total {
+pub fn check_names(call: &Call<'_>, shown: usize, total: u64) -> u8 {
+    if call.common.output != Output::Name || shown as u64 >= total {
         return 0;
     }
     call.session.console.note(&format!("Only {} of {} are shown.", grouped(shown as u64), grouped(total)));

@@ -1,28 +1,20 @@
 //! Shows how to undo the change that a command has made.
 
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommonArgs, Output, Report};
+use chronik_common::admin::command::Report;
 use chronik_util::screen::{line, paragraph};
 
 use super::call::Call;
 
 /// Appends the commands that undo the client's change, for a person at a terminal. Output for scripts stays as it is.
-pub(crate) fn with_hint(
-    mut report: Report,
-    call: &Call<'_>,
-    client: &AdminClient,
-    common: &CommonArgs,
-) -> Report {
+pub(crate) fn with_hint(mut report: Report, call: &Call<'_>, client: &AdminClient) -> Report {
     let ids = client.undoable();
-    if ids.is_empty()
-        || !call.session.console.is_attended()
-        || !matches!(common.output, Output::Table | Output::Wide)
-    {
+    if ids.is_empty() || !call.session.console.is_attended() || !call.common.output.is_for_people() {
         return report;
     }
     paragraph(&mut report.text, format_args!("To undo this:"));
     for id in ids {
-        line(&mut report.text, format_args!("  {}", call.session.command(&format!("undo {id}"), common)));
+        line(&mut report.text, format_args!("  {}", call.command(&format!("undo {id}"))));
     }
     report
 }

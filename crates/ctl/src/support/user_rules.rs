@@ -1,7 +1,6 @@
 //! The ACLs and quotas that name a user, and outlive it.
 
 use chronik_admin_types::v1::{AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, quota_entity_text};
-use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line, paragraph};
@@ -34,13 +33,7 @@ impl UserRules {
     }
 
     /// Names the rules that a deletion leaves, and the commands that remove them. Empty if there are none.
-    pub(crate) fn render(
-        &self,
-        user: &str,
-        call: &Call<'_>,
-        common: &CommonArgs,
-        width: Option<u16>,
-    ) -> String {
+    pub(crate) fn render(&self, user: &str, call: &Call<'_>, width: Option<u16>) -> String {
         let mut rules: Vec<_> = self.acls.iter().map(ToString::to_string).collect();
         let unlisted = self.acl_count.saturating_sub(self.acls.len() as u64);
         rules.extend((unlisted > 0).then(|| format!("and {unlisted} more ACLs")));
@@ -72,7 +65,7 @@ impl UserRules {
             paragraph(&mut out, format_args!("To delete them:"));
         }
         for command in commands {
-            line(&mut out, format_args!("  {}", call.session.command(&command.to_string(), common)));
+            line(&mut out, format_args!("  {}", call.command(&command.to_string())));
         }
         out
     }

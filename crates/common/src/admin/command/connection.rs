@@ -69,6 +69,11 @@ impl Output {
     pub fn is_for_people(self) -> bool {
         matches!(self, Self::Table | Self::Wide)
     }
+
+    /// Whether a program parses the output, and the errors too.
+    pub fn is_structured(self) -> bool {
+        matches!(self, Self::Json | Self::Yaml)
+    }
 }
 
 impl CommonArgs {

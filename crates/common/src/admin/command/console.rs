@@ -62,7 +62,7 @@ impl Terminal {
     /// Makes the commands that errors, notes and the report suggest address the selected cluster. Data stays as it is:
     /// JSON and YAML, and a report that `is_verbatim`.
     pub fn address(&self, suggestions: Suggestions, output: Output, is_verbatim: bool) {
-        let in_notes = !matches!(output, Output::Json | Output::Yaml);
+        let in_notes = !output.is_structured();
         let in_report = output.is_for_people() && !is_verbatim;
         self.addressing.get_or_init(|| Addressing { suggestions, in_notes, in_report });
     }

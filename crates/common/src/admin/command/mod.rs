@@ -40,7 +40,7 @@ pub use present::present;
 pub use rebalance::RebalanceArgs;
 pub use remove_node::RemoveNodeArgs;
 pub use status::StatusArgs;
-pub use suggestions::Suggestions;
+pub use suggestions::{LOCAL_COMMANDS, Suggestions};
 
 macro_rules! exit_codes {
     () => {

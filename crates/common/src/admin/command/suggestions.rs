@@ -12,7 +12,7 @@ use clap::{ArgAction, Command};
 use super::CHRONIKCTL;
 
 /// The commands that call no cluster.
-const LOCAL: [&str; 6] = ["assess", "cert", "completions", "context", "demo", "version"];
+pub const LOCAL_COMMANDS: [&str; 6] = ["assess", "cert", "completions", "context", "demo", "version"];
 
 /// How the selected cluster is named on a command line. The default names none.
 #[derive(Debug, Clone, Default)]
@@ -77,7 +77,7 @@ impl Suggestions {
         }
         let (words, length) = clause(&text[names_end..]);
         let end = names_end + length;
-        let is_local = next_name(text, 0).is_none_or(|(name, _)| LOCAL.contains(&name));
+        let is_local = next_name(text, 0).is_none_or(|(name, _)| LOCAL_COMMANDS.contains(&name));
         let place = match command {
             _ if is_local || words.contains(&"--help") => None,
             None => Some(end),

@@ -8,14 +8,14 @@ use chronik_acl::{
     EVERY_PRINCIPAL, Operation, PatternType, Permission, ResourceType, WILDCARD, operations_on,
 };
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclReason, CHECK_ACLS};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line, paragraph};
 use clap::{ArgGroup, Args};
 use serde::Serialize;
 
 use super::entries::{EntryArgs, ResourceArgs, operation, principal};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::table::word;
 
@@ -58,10 +58,6 @@ pub struct CheckArgs {
     /// The resources.
     #[command(flatten)]
     pub resource: ResourceArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The result of the command.
@@ -89,7 +85,7 @@ struct Check {
 impl CheckArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let wanted = self.wanted()?;
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (mut checks, mut commands) = (Vec::new(), Vec::new());
         for entry in wanted {
             let query = [
@@ -101,7 +97,7 @@ impl CheckArgs {
             ];
             let decision = client.fetch(&CHECK_ACLS, [], &query).await?;
             for remedy in remedies(&entry, &decision) {
-                let command = call.session.command(&remedy.to_string(), &self.common);
+                let command = call.command(&remedy.to_string());
                 if !commands.contains(&command) {
                     commands.push(command);
                 }
@@ -114,7 +110,7 @@ impl CheckArgs {
         let all = Outcome { allowed, principal: self.principal, host: self.host, checks, commands };
         let denied =
             || all.checks.iter().filter(|check| !check.decision.allowed).map(Check::subject).collect();
-        let report = render_response(&self.common, "AclCheck", &all, |width| describe(&all, width), denied)?;
+        let report = call.report("AclCheck", &all, |width| describe(&all, width), denied)?;
         Ok(Report { exit_code: if allowed { 0 } else { DENIED }, ..report })
     }
 

@@ -10,14 +10,14 @@ use chronik_admin_types::v1::{
     AclEntry, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
     DependantList, DependantsRequest, LIST_ACLS,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::line;
 use chronik_util::units::grouped;
 use clap::{Args, Subcommand, ValueEnum};
 use entries::{EntryArgs, ResourceArgs, principal};
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants::{self, WithDependants};
 use crate::support::enforcement::PrepareArgs;
@@ -62,10 +62,6 @@ pub struct ListArgs {
     /// Sort by principal or by resource
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The order of a list of entries.
@@ -95,10 +91,6 @@ pub struct CreateArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `acl delete`.
@@ -115,10 +107,6 @@ pub struct DeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 const NO_ENTRIES: &str = "No matching entries. To allow a user to write to a topic";
@@ -164,7 +152,7 @@ impl ListArgs {
                 ("pattern_type", word(self.pattern_type)),
             ]);
         }
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut acls = client.fetch(&LIST_ACLS, [], &query).await?;
         let received = acls.acls.len();
         acls.acls.retain(|AclEntry { principal, name, .. }| {
@@ -178,18 +166,17 @@ impl ListArgs {
         if self.sort == Some(Sort::Principal) {
             acls.acls.sort_by(|a, b| a.principal.cmp(&b.principal));
         }
-        let exit_code = truncation::check_names(call, &self.common, acls.acls.len(), acls.count);
+        let exit_code = truncation::check_names(call, acls.acls.len(), acls.count);
         rule_warnings::print(
             call,
             acls.acls.iter().flat_map(|entry| rule_warnings::of_acl(&entry.clone().into())),
         );
         call.warn_if_stale(&client);
         let table = |width| match &*acls.acls {
-            [] => listed(&acls, self.sort, width) + &call.next(NO_ENTRIES, CREATE, &self.common),
+            [] => listed(&acls, self.sort, width) + &call.next(NO_ENTRIES, CREATE),
             _ => listed(&acls, self.sort, width),
         };
-        render_response(&self.common, "Acls", &acls, table, || names(&acls.acls))
-            .map(|report| Report { exit_code, ..report })
+        call.report("Acls", &acls, table, || names(&acls.acls)).map(|report| Report { exit_code, ..report })
     }
 }
 
@@ -198,7 +185,7 @@ impl CreateArgs {
         let acls = self.entries.to_create()?;
         let warnings: Vec<_> =
             acls.iter().flat_map(|entry| rule_warnings::of_new_acl(entry.clone().into())).collect();
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let affected = dependants::find(
             &client,
             &DependantsRequest { create_acls: acls.clone(), ..DependantsRequest::default() },
@@ -218,14 +205,14 @@ impl CreateArgs {
             client.dry_run(&CREATE_ACLS, [], &request).await?;
             rule_warnings::print(call, warnings);
             let acls = ChangedAcls { acls: request.acls };
-            let report = planned(&self.common, "AclsPlanned", &acls, "To be created", Some(&affected))?;
+            let report = planned(call, "AclsPlanned", &acls, "To be created", Some(&affected))?;
             return Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report });
         }
         let created = client.send(&CREATE_ACLS, [], &request).await?;
         rule_warnings::print(call, warnings);
         dependants::warn(call, &self.change, &affected);
-        let report = changed(&self.common, "AclsCreated", &created, "Created")?;
-        let report = undo::with_hint(report, call, &client, &self.common);
+        let report = changed(call, "AclsCreated", &created, "Created")?;
+        let report = undo::with_hint(report, call, &client);
         Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report })
     }
 }
@@ -233,12 +220,12 @@ impl CreateArgs {
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let filters = self.entries.to_delete()?;
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let ChangeArgs { dry_run, intent } = &self.change;
         let mut request = DeleteAclsRequest { filters, dry_run: true, reason: intent.reason.clone() };
         let selected = client.send(&DELETE_ACLS, [], &request).await?;
         if selected.acls.is_empty() {
-            return changed(&self.common, "AclsSelected", &selected, "To be deleted");
+            return changed(call, "AclsSelected", &selected, "To be deleted");
         }
         let affected = dependants::find(
             &client,
@@ -246,7 +233,7 @@ impl DeleteArgs {
         )
         .await;
         if *dry_run {
-            return planned(&self.common, "AclsSelected", &selected, "To be deleted", Some(&affected));
+            return planned(call, "AclsSelected", &selected, "To be deleted", Some(&affected));
         }
         let effect = match &*selected.acls {
             [entry] => format!("delete \"{entry}\""),
@@ -256,12 +243,7 @@ impl DeleteArgs {
         request.dry_run = false;
         let deleted = client.send(&DELETE_ACLS, [], &request).await?;
         dependants::warn(call, &self.change, &affected);
-        Ok(undo::with_hint(
-            changed(&self.common, "AclsDeleted", &deleted, "Deleted")?,
-            call,
-            &client,
-            &self.common,
-        ))
+        Ok(undo::with_hint(changed(call, "AclsDeleted", &deleted, "Deleted")?, call, &client))
     }
 }
 
@@ -269,13 +251,13 @@ fn names(acls: &[AclEntry]) -> Vec<String> {
     acls.iter().map(ToString::to_string).collect()
 }
 
-fn changed(common: &CommonArgs, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
-    planned(common, kind, acls, done, None)
+fn changed(call: &Call<'_>, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
+    planned(call, kind, acls, done, None)
 }
 
 /// Renders entries, and for a dry run the dependants that their change would affect.
 fn planned(
-    common: &CommonArgs,
+    call: &Call<'_>,
     kind: &str,
     acls: &ChangedAcls,
     done: &str,
@@ -288,9 +270,7 @@ fn planned(
         let verdict = dependants.map(|it| dependants::render_verdict(it, width)).unwrap_or_default();
         format!("{done}:\n{}{verdict}", table(&acls.acls, None, width))
     };
-    render_response(common, kind, &WithDependants { result: acls, dependants }, describe, || {
-        names(&acls.acls)
-    })
+    call.report(kind, &WithDependants { result: acls, dependants }, describe, || names(&acls.acls))
 }
 
 fn listed(acls: &Acls, sort: Option<Sort>, width: Option<u16>) -> String {

@@ -24,7 +24,7 @@ use std::path::PathBuf;
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::v1::MEMBERS;
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CommandError, Output, Report};
 use chronik_util::screen::{visible, width};
 use clap::{Args, ValueHint};
 use strum::VariantArray;
@@ -35,7 +35,7 @@ use self::passwords::Passwords;
 use self::plan::{Plan, Status, Step};
 use self::state::{KIND, Section};
 use self::syntax::Format;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::enforcement::PrepareArgs;
 use crate::support::{dependants, rule_warnings};
@@ -56,10 +56,6 @@ pub struct ExportArgs {
     /// Export only these sections, separated by commas
     #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
     pub only: Vec<Section>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The file, and how it is compared with the cluster.
@@ -93,10 +89,6 @@ pub struct DiffArgs {
     /// The file.
     #[command(flatten)]
     pub source: FileArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `apply`.
@@ -117,15 +109,11 @@ pub struct ApplyArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ExportArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let is_selected = |section: &Section| self.only.is_empty() || self.only.contains(section);
         let sections: Vec<_> = Section::VARIANTS.iter().copied().filter(is_selected).collect();
         let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
@@ -142,30 +130,24 @@ impl ExportArgs {
         state.cluster_id = cluster_id;
         call.warn_if_stale(&client);
         let document = export::document(&state);
-        render_response(
-            &self.common,
-            KIND,
-            &document,
-            |_| export::render(&document, self.format),
-            || export::names(&state),
-        )
+        call.report(KIND, &document, |_| export::render(&document, self.format), || export::names(&state))
     }
 }
 
 impl DiffArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let file = self.source.read()?;
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let plan = self.source.plan(call, &file, &client).await?;
         call.warn_if_stale(&client);
         warn_of_rules(call, &file);
-        show(&self.common, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
+        show(call, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
     }
 }
 
 impl ApplyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let Self { source, prepare, change, common } = self;
+        let Self { source, prepare, change } = self;
         let file = source.read()?;
         if source.prune && source.cluster_id.is_none() && file.state.cluster_id.is_none() {
             return Err(usage(&format!(
@@ -174,7 +156,7 @@ impl ApplyArgs {
                 file.name
             )));
         }
-        let client = call.client(&common)?;
+        let client = call.client()?;
         let mut plan = source.plan(call, &file, &client).await?;
         if client.was_stale() {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
@@ -184,21 +166,21 @@ impl ApplyArgs {
         sender.dry_run(&mut plan, &file).await?;
         sender.check_rights(&plan.changes).await?;
         // Scripts parse standard error after a failure, which is still possible.
-        if change.dry_run || common.output.is_for_people() {
+        if change.dry_run || call.common.output.is_for_people() {
             warn_of_rules(call, &file);
         }
         let kind = if change.dry_run { "ApplyPlan" } else { "Applied" };
         if !plan.blockers.is_empty() {
-            return show(&common, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
+            return show(call, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
         }
         let has_acls = file.state.acls.as_ref().is_some_and(|acls| !acls.is_empty());
         let enforcement = async || if has_acls { prepare.exit_code(call, &client).await } else { 0 };
         if change.dry_run || plan.is_empty() {
-            return show(&common, kind, &plan, enforcement().await);
+            return show(call, kind, &plan, enforcement().await);
         }
 
         let console = call.session.console;
-        if common.output.is_for_people() || console.is_attended() {
+        if call.common.output.is_for_people() || console.is_attended() {
             console.note(&render::plan(&plan, width()));
         }
         let confirmation = plan.confirmation();
@@ -209,7 +191,7 @@ impl ApplyArgs {
         };
         call.pass(&change, &confirmation.effect, risk)?;
 
-        let passwords = Passwords::new(common.output, console);
+        let passwords = Passwords::new(call.common.output, console);
         let send = async |steps: Vec<Step>| {
             let password = sender.send(&steps).await?;
             if let ([Step::CreateUser(user)], Some(password)) = (&*steps, &password) {
@@ -224,14 +206,15 @@ impl ApplyArgs {
         if exit_code == 0 {
             rule_warnings::print(call, sender.group_warnings(&plan.changes).await);
         }
-        if common.output == Output::Name && exit_code != 0 {
+        if call.common.output == Output::Name && exit_code != 0 {
             // A list of names has no place for errors.
             console.note(render::result(&plan, width()).trim_end());
         }
         let names = || {
             plan.changes.iter().filter(|change| change.status == Status::Done).map(render::title).collect()
         };
-        let report = render_response(&common, kind, &plan, |width| render::result(&plan, width), names)
+        let report = call
+            .report(kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
         let exit_code = if exit_code == 0 { enforcement().await } else { exit_code };
         Ok(Report { exit_code, ..report })
@@ -303,8 +286,8 @@ fn usage(message: &str) -> CommandError {
     CommandError::Usage(visible(message).into_owned())
 }
 
-fn show(common: &CommonArgs, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
+fn show(call: &Call<'_>, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
     let names = || plan.changes.iter().map(render::title).collect();
-    let report = render_response(common, kind, plan, |width| render::plan(plan, width), names)?;
+    let report = call.report(kind, plan, |width| render::plan(plan, width), names)?;
     Ok(Report { exit_code, ..report })
 }

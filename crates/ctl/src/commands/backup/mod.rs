@@ -7,13 +7,13 @@ use chronik_admin_types::v1::{
     ARCHIVED_CLUSTERS, ArchivedCluster, ArchivedClusters, BACKUP_STATUS, BackupStatus, Following,
     RestoreProgress, StoppedRestore,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{duration, grouped};
 use clap::Subcommand;
 
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::table::{Column, known, number, render, text};
 use crate::support::time;
 
@@ -22,10 +22,10 @@ use crate::support::time;
 pub enum BackupCommand {
     /// Show the backup lag and the archive status of each node
     #[command(after_help = help_end(&["backup status", "backup status -o json"]))]
-    Status(CommonArgs),
+    Status,
     /// List the clusters in the object store, and their timelines
     #[command(after_help = help_end(&["backup list"]))]
-    List(CommonArgs),
+    List,
     /// Read this cluster's topics back from the archive and compare them with the live logs
     ///
     /// This reads all records that a restore without --at would use, which takes time and may incur charges from the storage provider.
@@ -47,8 +47,8 @@ pub enum BackupCommand {
 impl BackupCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
-            Self::Status(common) => status(call, &common).await,
-            Self::List(common) => list(call, &common).await,
+            Self::Status => status(call).await,
+            Self::List => list(call).await,
             Self::Verify(args) => args.run(call).await,
             Self::Resume(args) => args.run(call).await,
             Self::Abandon(args) => args.run(call).await,
@@ -57,16 +57,15 @@ impl BackupCommand {
     }
 }
 
-async fn status(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+async fn status(call: &Call<'_>) -> Result<Report, CommandError> {
+    let client = call.client()?;
     let status = client.fetch(&BACKUP_STATUS, [], &[]).await?;
     call.warn_if_stale(&client);
     let behind = || {
         let behind = status.nodes.iter().filter(|node| node.behind_ms != Some(0));
         behind.map(|node| node.node_id.to_string()).collect()
     };
-    let report =
-        render_response(common, "BackupStatus", &status, |width| render_status(&status, width), behind)?;
+    let report = call.report("BackupStatus", &status, |width| render_status(&status, width), behind)?;
     Ok(Report { exit_code: if is_intact(&status) { 0 } else { INCOMPLETE }, ..report })
 }
 
@@ -78,10 +77,10 @@ fn is_intact(status: &BackupStatus) -> bool {
         && status.following.as_ref().is_none_or(|following| following.trouble.is_empty())
 }
 
-async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
-    let found = call.client(common)?.fetch(&ARCHIVED_CLUSTERS, [], &[]).await?;
+async fn list(call: &Call<'_>) -> Result<Report, CommandError> {
+    let found = call.client()?.fetch(&ARCHIVED_CLUSTERS, [], &[]).await?;
     let names = || found.clusters.iter().map(|cluster| cluster.cluster.clone()).collect();
-    render_response(common, "ArchivedClusters", &found, |width| render_clusters(&found, width), names)
+    call.report("ArchivedClusters", &found, |width| render_clusters(&found, width), names)
 }
 
 const CLUSTERS: [Column; 5] =

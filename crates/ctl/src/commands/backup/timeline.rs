@@ -3,11 +3,11 @@
 use chronik_admin_types::v1::{
     ABANDON_TIMELINE, ChangedTimeline, CopyRole, LIFT_FENCE, RESUME_ARCHIVING, TimelineRequest,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::hanging;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 
 const ABANDON_WARNING: &str = "Warning: purges erase topics in an abandoned timeline at once.";
@@ -27,10 +27,6 @@ pub struct ResumeArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `backup abandon`.
@@ -43,10 +39,6 @@ pub struct AbandonArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `backup unfence`.
@@ -56,15 +48,11 @@ pub struct UnfenceArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ResumeArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut request = request(&self.change);
         if self.moved {
             call.pass(&self.change, "take over the archive, and delete from it", Risk::Destructive)?;
@@ -83,13 +71,13 @@ impl ResumeArgs {
             (true, true) => "Archiving would resume in a new timeline. Nothing was changed.".to_owned(),
             (true, false) => format!("Archiving resumes in timeline {name}: see chronikctl backup status."),
         };
-        report(&self.common, &response, &text)
+        report(call, &response, &text)
     }
 }
 
 impl AbandonArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, name) = (call.client(&self.common)?, &self.timeline);
+        let (client, name) = (call.client()?, &self.timeline);
         call.session.console.note(ABANDON_WARNING);
         call.pass(&self.change, &format!("abandon timeline {name}"), Risk::Destructive)?;
         let response = client.send(&ABANDON_TIMELINE, [name], &request(&self.change)).await?;
@@ -100,13 +88,13 @@ impl AbandonArgs {
                 "Timeline {name} is abandoned, and will be deleted after object_store.keep_deleted_ms."
             ),
         };
-        report(&self.common, &response, &text)
+        report(call, &response, &text)
     }
 }
 
 impl UnfenceArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         call.pass(&self.change, "accept records beside the promoted standby", Risk::Destructive)?;
         let response = client.send(&LIFT_FENCE, [], &request(&self.change)).await?;
         let text = match (response.changed, self.change.dry_run) {
@@ -114,7 +102,7 @@ impl UnfenceArgs {
             (true, true) => "The fence would be lifted. Nothing was changed.",
             (true, false) => "The fence is lifted: this cluster accepts records again.",
         };
-        report(&self.common, &response, text)
+        report(call, &response, text)
     }
 }
 
@@ -124,11 +112,11 @@ fn request(change: &ChangeArgs) -> TimelineRequest {
     request
 }
 
-fn report(common: &CommonArgs, response: &ChangedTimeline, text: &str) -> Result<Report, CommandError> {
+fn report(call: &Call<'_>, response: &ChangedTimeline, text: &str) -> Result<Report, CommandError> {
     let shown = |width| {
         let mut out = String::new();
         hanging(&mut out, "", text, width);
         out
     };
-    render_response(common, "ChangedTimeline", response, shown, || vec![response.timeline.clone()])
+    call.report("ChangedTimeline", response, shown, || vec![response.timeline.clone()])
 }

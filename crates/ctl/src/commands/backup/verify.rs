@@ -6,14 +6,14 @@ use chronik_admin_types::ErrorCode::{UnknownPartition, UnknownTopic};
 use chronik_admin_types::v1::{
     DESCRIBE_TOPIC, LIST_TOPICS, LogVerification, VERIFY_BACKUP, VERIFY_BACKUP_METADATA,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, count, grouped};
 use clap::Args;
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::table::{Column, number, render, text};
 
@@ -29,10 +29,6 @@ pub struct VerifyArgs {
     /// Only this topic
     #[arg(add = completion::topics())]
     pub topic: Option<String>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The output of `backup verify`.
@@ -63,7 +59,7 @@ struct VerifiedMetadata {
 
 impl VerifyArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut summaries = client.fetch(&LIST_TOPICS, [], &[("internal", "true".to_owned())]).await?.topics;
         if let Some(named) = &self.topic {
             summaries = vec![client.fetch(&DESCRIBE_TOPIC, [named], &[]).await?.summary];
@@ -79,8 +75,7 @@ impl VerifyArgs {
         }
         let verified = Verified { topics, metadata: verify_metadata(&client).await? };
         let bad = || verified.topics.iter().filter(|it| it.is_bad()).map(|it| it.topic.clone()).collect();
-        let report =
-            render_response(&self.common, "VerifiedTopics", &verified, |width| verified.render(width), bad)?;
+        let report = call.report("VerifiedTopics", &verified, |width| verified.render(width), bad)?;
         Ok(Report { exit_code: verified.exit_code(), ..report })
     }
 }

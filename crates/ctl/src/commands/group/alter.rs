@@ -2,11 +2,11 @@
 
 use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{ALTER_GROUP, AlterGroupRequest, AlteredGroup, ChangedValue};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, line};
 use clap::{ArgGroup, Args};
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::group_setting;
@@ -33,10 +33,6 @@ pub struct AlterArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 fn setting(text: &str) -> Result<(String, String)> {
@@ -48,7 +44,7 @@ fn setting(text: &str) -> Result<(String, String)> {
 
 impl AlterArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         call.pass(&self.change, &format!("change the settings of group {}", self.group), Risk::Harmless)?;
         let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
         let config = set.chain(self.unset.into_iter().map(|name| (name, None))).collect();
@@ -56,7 +52,7 @@ impl AlterArgs {
             AlterGroupRequest { config, dry_run: self.change.dry_run, reason: self.change.intent.reason };
         let altered = client.send(&ALTER_GROUP, [&self.group], &request).await?;
         let text = |width| describe(&altered, request.dry_run, width);
-        render_response(&self.common, "GroupAltered", &altered, text, || vec![self.group.clone()])
+        call.report("GroupAltered", &altered, text, || vec![self.group.clone()])
     }
 }
 

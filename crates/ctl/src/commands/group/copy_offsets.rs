@@ -1,13 +1,13 @@
 //! `group copy-offsets`: gives a group the committed offsets of another.
 
 use chronik_admin_types::v1::{COPY_OFFSETS, CopyOffsetsRequest, OffsetsReport};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
 use super::offsets::{DRY_RUN_NOTE, names, new_offsets};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::{INCOMPLETE, completion, undo};
 
@@ -33,15 +33,11 @@ pub struct CopyArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl CopyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("copy the offsets of group {} to group {}", self.source, self.target);
         let mut request = CopyOffsetsRequest {
             source: self.source,
@@ -58,9 +54,9 @@ impl CopyArgs {
         let copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
         let note = if request.dry_run { DRY_RUN_NOTE } else { "" };
         let text = |width| describe(&copied, request.dry_run, width) + note;
-        let report = render_response(&self.common, "OffsetsCopied", &copied, text, || names(&copied))?;
+        let report = call.report("OffsetsCopied", &copied, text, || names(&copied))?;
         let exit_code = if copied.repeated > Some(0) { INCOMPLETE } else { 0 };
-        Ok(undo::with_hint(Report { exit_code, ..report }, call, &client, &self.common))
+        Ok(undo::with_hint(Report { exit_code, ..report }, call, &client))
     }
 }
 

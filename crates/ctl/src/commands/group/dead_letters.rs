@@ -9,7 +9,7 @@ use chronik_admin_types::v1::{
     DESCRIBE_GROUP, GROUP_CONFIGS, HIDDEN_NAME, LetterCounts, REDELIVER_LETTERS, RecordOffsetsRequest,
     RedeliverLettersRequest,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, visible, width};
 use chronik_util::units::count;
@@ -19,7 +19,7 @@ use serde::Serialize;
 use super::offsets::DRY_RUN_NOTE;
 use super::selection::{SelectionArgs, discarded_records};
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, render_response};
+use crate::support::call::Call;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::listed;
 use crate::support::time;
@@ -77,9 +77,8 @@ pub(super) async fn redeliver(
     selection: &SelectionArgs,
     letters: &DeadLetterArgs,
     change: &ChangeArgs,
-    common: &CommonArgs,
 ) -> Result<Report, CommandError> {
-    let (client, group) = (&call.client(common)?, &selection.group);
+    let (client, group) = (&call.client()?, &selection.group);
     let topic = dead_letter_topic(client, group).await?;
     let pass = |dry_run| Pass { client, selection, letters, change, topic: &topic, dry_run }.run();
     if call.decides(change) {
@@ -90,7 +89,7 @@ pub(super) async fn redeliver(
     let dry_run = change.dry_run;
     let summary = pass(dry_run).await?;
     let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };
-    let report = render_response(common, "DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
+    let report = call.report("DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
     Ok(Report { exit_code: if summary.is_complete() { 0 } else { INCOMPLETE }, ..report })
 }
 

@@ -1,13 +1,13 @@
 //! `group delete-offsets`: deletes the committed offsets of a group in one topic.
 
 use chronik_admin_types::v1::{DELETE_OFFSETS, DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
 use super::offsets::DRY_RUN_NOTE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{known, number, quantity, render, text};
 use crate::support::{completion, undo};
@@ -30,15 +30,11 @@ pub struct DeleteOffsetsArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl DeleteOffsetsArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("delete the offsets of group {} in topic {}", self.group, self.topic);
         let reason = self.change.intent.reason.clone();
         let mut request = DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason };
@@ -52,8 +48,8 @@ impl DeleteOffsetsArgs {
         let note = if deleted.dry_run { DRY_RUN_NOTE } else { "" };
         let names = || deleted.offsets.iter().map(|offset| name(&deleted, offset)).collect();
         let table = |width| describe(&deleted, width) + note;
-        let report = render_response(&self.common, "OffsetsDeleted", &deleted, table, names)?;
-        Ok(undo::with_hint(report, call, &client, &self.common))
+        let report = call.report("OffsetsDeleted", &deleted, table, names)?;
+        Ok(undo::with_hint(report, call, &client))
     }
 }
 

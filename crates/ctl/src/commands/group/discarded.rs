@@ -1,14 +1,14 @@
 //! `group discarded`: lists or prints the records that a share group has discarded.
 
 use chronik_admin_types::v1::{DiscardedRange, DiscardedRecords};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::hanging;
 use chronik_util::units::{count, grouped, offset_range};
 use clap::{Args, value_parser};
 
 use super::selection::{SelectionArgs, discarded_records};
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::records::discarded::print_discarded;
 use crate::support::records::notify;
 use crate::support::records::print::PrintArgs;
@@ -38,22 +38,18 @@ pub struct DiscardedArgs {
     /// How to print them.
     #[command(flatten)]
     pub print: PrintArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl DiscardedArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let discarded =
             discarded_records(&client, &self.selection.group, &self.selection.filter(), self.limit).await?;
         call.warn_if_stale(&client);
         let mut report = if self.records || self.print.format.is_some() || self.print.raw {
-            let report = print_discarded(call, &self.common, &self.print, &discarded.ranges).await?;
+            let report = print_discarded(call, &self.print, &discarded.ranges).await?;
             for remark in remarks(&discarded) {
-                notify(call.session.console, !self.common.output.is_for_people(), &remark);
+                notify(call.session.console, !call.common.output.is_for_people(), &remark);
             }
             report
         } else {
@@ -61,13 +57,7 @@ impl DiscardedArgs {
                 format!("{}-{}:{}", r.topic, r.partition, offset_range(r.first_offset, r.last_offset))
             };
             let names = || discarded.ranges.iter().map(name).collect();
-            render_response(
-                &self.common,
-                "DiscardedRecords",
-                &discarded,
-                |width| table(&discarded, width),
-                names,
-            )?
+            call.report("DiscardedRecords", &discarded, |width| table(&discarded, width), names)?
         };
         if !discarded.unavailable.is_empty() {
             report.exit_code = INCOMPLETE;

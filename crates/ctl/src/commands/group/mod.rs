@@ -19,7 +19,7 @@ use chronik_admin_types::v1::{
     DELETE_GROUP, DESCRIBE_GROUP, DeleteGroupRequest, GROUP_PAUSE, GroupInfo, GroupList, GroupPartition,
     LIST_GROUPS, PARTLY_PAUSED,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{count, duration, seconds_between};
@@ -35,7 +35,7 @@ use self::redeliver::RedeliverArgs;
 use self::reset::ResetArgs;
 use self::skip::SkipArgs;
 use crate::support::bulk::{BulkChange, Objects};
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
@@ -82,10 +82,6 @@ pub struct ListArgs {
     /// Order of the list, with the largest first [default: lag in tables, otherwise name]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of groups.
@@ -105,10 +101,6 @@ pub struct DescribeArgs {
     /// Name of the group
     #[arg(add = completion::groups())]
     pub group: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `group delete`.
@@ -126,10 +118,6 @@ pub struct DeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl GroupCommand {
@@ -153,13 +141,13 @@ impl GroupCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut groups = client.fetch(&LIST_GROUPS, [], &[]).await?;
         groups.streams_groups.retain(|group| self.matching.matches(group));
         groups.groups.retain(|group| self.matching.matches(&group.group));
         groups.share_groups.retain(|group| self.matching.matches(group));
         let sort =
-            self.sort.unwrap_or(if self.common.output.is_for_people() { Sort::Lag } else { Sort::Name });
+            self.sort.unwrap_or(if call.common.output.is_for_people() { Sort::Lag } else { Sort::Name });
         groups.groups.sort_by(|a, b| match sort {
             Sort::Name => a.group.cmp(&b.group),
             Sort::State => a.state.cmp(&b.state),
@@ -181,30 +169,28 @@ impl ListArgs {
             [] if groups.missing_nodes.is_empty() && client.is_bound() => {
                 "There are no groups that the caller's ACLs allow it to describe.\n".to_owned()
             }
-            [] if groups.missing_nodes.is_empty() => call.next(
-                "There are no consumer groups. To see who reads a topic",
-                "topic clients NAME",
-                &self.common,
-            ),
+            [] if groups.missing_nodes.is_empty() => {
+                call.next("There are no consumer groups. To see who reads a topic", "topic clients NAME")
+            }
             _ => list(&groups, sort, now_ms(), width),
         };
-        render_response(&self.common, "Groups", &groups, table, names)
+        call.report("Groups", &groups, table, names)
     }
 }
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let group = client.fetch(&DESCRIBE_GROUP, [&self.group], &[]).await?;
         call.warn_if_stale(&client);
-        let paused = if group.summary.state == PARTLY_PAUSED && self.common.output.is_for_people() {
+        let paused = if group.summary.state == PARTLY_PAUSED && call.common.output.is_for_people() {
             format!("\n{}", pause::describe(&client.fetch(&GROUP_PAUSE, [&self.group], &[]).await?, false))
         } else {
             String::new()
         };
-        let next = group.share.as_ref().map(|it| share_group::next_steps(&group, it, call, &self.common));
+        let next = group.share.as_ref().map(|it| share_group::next_steps(&group, it, call));
         let table = |width| describe(&group, now_ms(), width) + &paused + &next.unwrap_or_default();
-        render_response(&self.common, "Group", &group, table, || vec![self.group.clone()])
+        call.report("Group", &group, table, || vec![self.group.clone()])
     }
 }
 
@@ -220,7 +206,7 @@ struct Deleted {
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let Some(group) = &self.group else {
             let send = async |group: &str, dry_run| {
                 let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason.clone() };
@@ -232,14 +218,9 @@ impl DeleteArgs {
                     }
                 })
             };
-            let Self { matching, change, common, .. } = &self;
-            let bulk = BulkChange {
-                objects: Objects::Groups(matching),
-                verb: "delete",
-                is_final: false,
-                change,
-                common,
-            };
+            let Self { matching, change, .. } = &self;
+            let bulk =
+                BulkChange { objects: Objects::Groups(matching), verb: "delete", is_final: false, change };
             return bulk.run(call, &client, send).await;
         };
         if call.decides(&self.change) {
@@ -261,14 +242,8 @@ impl DeleteArgs {
             None => line(&mut text, format_args!("Group {group} {verb} deleted.")),
         }
         let deleted = Deleted { group: group.clone(), dry_run, message };
-        let report = render_response(
-            &self.common,
-            "GroupDeleted",
-            &deleted,
-            |_| text,
-            || vec![deleted.group.clone()],
-        )?;
-        Ok(undo::with_hint(report, call, &client, &self.common))
+        let report = call.report("GroupDeleted", &deleted, |_| text, || vec![deleted.group.clone()])?;
+        Ok(undo::with_hint(report, call, &client))
     }
 }
 

@@ -1,24 +1,24 @@
 //! Renders a change of a group's committed offsets.
 
 use chronik_admin_types::v1::{OffsetChange, OffsetsReport};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{line, paragraph};
 use chronik_util::units::count;
 
-use crate::support::call::render_response;
+use crate::support::call::Call;
 use crate::support::table::{known, number, quantity, render, text};
 
 pub(super) const DRY_RUN_NOTE: &str = "\nNothing was changed: this was a dry run.\n";
 
 /// Renders the result of resetting offsets.
 pub(crate) fn offsets_report(
-    common: &CommonArgs,
+    call: &Call<'_>,
     kind: &str,
     set: &OffsetsReport,
     dry_run: bool,
 ) -> Result<Report, CommandError> {
     let note = if dry_run { DRY_RUN_NOTE } else { "" };
-    render_response(common, kind, set, |width| new_offsets(set, dry_run, width) + note, || names(set))
+    call.report(kind, set, |width| new_offsets(set, dry_run, width) + note, || names(set))
 }
 
 pub(super) fn names(set: &OffsetsReport) -> Vec<String> {

@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use chronik_admin_types::v1::{GROUP_PAUSE, GroupPause, PAUSE_GROUP, PauseGroupRequest, RESUME_GROUP};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::line;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::listed;
@@ -40,10 +40,6 @@ pub struct PauseArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl PauseArgs {
@@ -51,7 +47,7 @@ impl PauseArgs {
         if !self.partitions.is_empty() && self.topics.len() != 1 {
             return Err(CommandError::Usage("--partition needs exactly one --topic".into()));
         }
-        let (client, dry_run) = (call.client(&self.common)?, self.change.dry_run);
+        let (client, dry_run) = (call.client()?, self.change.dry_run);
         let (verb, risk) = if pauses { ("pause", Risk::Destructive) } else { ("resume", Risk::Harmless) };
         let part = if self.topics.is_empty() { "" } else { "partitions of " };
         call.pass(&self.change, &format!("{verb} {part}group {}", self.group), risk)?;
@@ -75,7 +71,7 @@ impl PauseArgs {
             }
             out
         };
-        render_response(&self.common, "GroupPause", &now, text, || now.partitions.clone())
+        call.report("GroupPause", &now, text, || now.partitions.clone())
     }
 }
 

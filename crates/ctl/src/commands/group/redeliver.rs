@@ -1,7 +1,7 @@
 //! `group redeliver`: makes discarded records available to their share group again.
 
 use chronik_admin_types::v1::{PartitionRedelivery, REDELIVER, RedeliverRequest, RedeliveryResult};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
@@ -9,7 +9,7 @@ use clap::Args;
 use super::dead_letters::{self, DeadLetterArgs};
 use super::selection::SelectionArgs;
 use crate::support::INCOMPLETE;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::with_instant;
 use crate::support::table::{listed, prose, quantity, render, text};
@@ -35,24 +35,20 @@ pub struct RedeliverArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl RedeliverArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let report = if self.letters.dead_letters {
-            dead_letters::redeliver(call, &self.selection, &self.letters, &self.change, &self.common).await?
+            dead_letters::redeliver(call, &self.selection, &self.letters, &self.change).await?
         } else {
             self.redeliver(call).await?
         };
-        Ok(with_instant(report, self.selection.since, &self.change, &self.common))
+        Ok(with_instant(report, self.selection.since, &self.change, call))
     }
 
     async fn redeliver(&self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, group) = (call.client(&self.common)?, &self.selection.group);
+        let (client, group) = (call.client()?, &self.selection.group);
         let reason = self.change.intent.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
         if call.decides(&self.change) {
@@ -72,7 +68,7 @@ impl RedeliverArgs {
         let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
         let text = |width| table(&redelivery, request.dry_run, width) + note;
         let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
-        let mut report = render_response(&self.common, "Redelivery", &redelivery, text, names)?;
+        let mut report = call.report("Redelivery", &redelivery, text, names)?;
         if redelivery.unlisted > 0
             || !redelivery.unconfirmed.is_empty()
             || redelivery.partitions.iter().any(|p| p.deferred > 0)

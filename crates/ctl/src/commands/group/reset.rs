@@ -1,7 +1,7 @@
 //! `group reset-offsets`: sets the committed offsets of a group.
 
 use chronik_admin_types::v1::{RESET_LIVE_OFFSETS, RESET_OFFSETS, ResetOffsetsRequest, ResetTo};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::width;
 use clap::Args;
 
@@ -51,10 +51,6 @@ pub struct ResetArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// Where offsets are reset to: one of them.
@@ -104,7 +100,7 @@ impl ResetArgs {
         if !self.partitions.is_empty() && self.topics.len() != 1 {
             return Err(CommandError::Usage("--partition needs exactly one --topic".into()));
         }
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut request = ResetOffsetsRequest {
             topics: (!self.topics.is_empty()).then(|| self.topics.clone()),
             partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
@@ -124,16 +120,11 @@ impl ResetArgs {
             let send = async |group: &str, dry_run| {
                 Ok(summary(&send(group, &ResetOffsetsRequest { dry_run, ..request.clone() }).await?.changes))
             };
-            let Self { matching, change, common, .. } = &self;
+            let Self { matching, change, .. } = &self;
             let verb = format!("set{instant} the offsets of");
-            let bulk = BulkChange {
-                objects: Objects::Groups(matching),
-                verb: &verb,
-                is_final: false,
-                change,
-                common,
-            };
-            return Ok(with_instant(bulk.run(call, &client, send).await?, self.to.to_time, change, common));
+            let bulk =
+                BulkChange { objects: Objects::Groups(matching), verb: &verb, is_final: false, change };
+            return Ok(with_instant(bulk.run(call, &client, send).await?, self.to.to_time, change, call));
         };
         if call.decides(&self.change) {
             let plan = send(group, &request).await?;
@@ -142,8 +133,8 @@ impl ResetArgs {
         call.pass(&self.change, &format!("set the offsets of group {group}{instant}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
         let reset = send(group, &request).await?;
-        let report = offsets_report(&self.common, "OffsetsReset", &reset, request.dry_run)?;
-        let report = with_instant(report, self.to.to_time, &self.change, &self.common);
-        Ok(undo::with_hint(report, call, &client, &self.common))
+        let report = offsets_report(call, "OffsetsReset", &reset, request.dry_run)?;
+        let report = with_instant(report, self.to.to_time, &self.change, call);
+        Ok(undo::with_hint(report, call, &client))
     }
 }

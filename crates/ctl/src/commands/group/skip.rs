@@ -1,7 +1,7 @@
 //! `group skip`: moves a group past records that its consumers cannot process.
 
 use chronik_admin_types::v1::{SKIP_RECORDS, SkipRecordsRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::width;
 use clap::Args;
 
@@ -35,15 +35,11 @@ pub struct SkipArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl SkipArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (topic, partition) = self.partition.unzip();
         let reason = self.change.intent.reason.clone();
         let (from, last) = self.offsets.unzip();
@@ -72,6 +68,6 @@ impl SkipArgs {
         call.pass(&self.change, &format!("make group {} skip records", self.group), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
         let skipped = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
-        offsets_report(&self.common, "RecordsSkipped", &skipped, request.dry_run)
+        offsets_report(call, "RecordsSkipped", &skipped, request.dry_run)
     }
 }

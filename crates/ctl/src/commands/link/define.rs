@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{ALTER_LINK, CREATE_LINK, NewLinkRequest, UpdateLinkRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::count;
 use chronik_util::{CommandLine, input};
 use clap::Args;
@@ -115,10 +115,6 @@ pub struct CreateArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `link alter`.
@@ -147,16 +143,12 @@ pub struct AlterArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl CreateArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
-        let (client, connection) = (call.client(&self.common)?, self.source.read(&self.bootstrap, call)?);
+        let (client, connection) = (call.client()?, self.source.read(&self.bootstrap, call)?);
         call.pass(&self.change, &format!("create link {}", self.name), self.scope.risk())?;
         let request = NewLinkRequest {
             name: self.name,
@@ -181,16 +173,16 @@ impl CreateArgs {
             format!("It would copy {topics}; -o name lists them.\n")
         } else {
             let describe = CommandLine::new("link describe").operand(&request.name).to_string();
-            format!("It copies {topics}. {}", call.next("To see the progress", &describe, &self.common))
+            format!("It copies {topics}. {}", call.next("To see the progress", &describe))
         };
-        report(&self.common, &created, "created", &rest)
+        report(call, &created, "created", &rest)
     }
 }
 
 impl AlterArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (credentials, principals) = (self.source.credentials.clone(), self.scope.principals()?);
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let connection = self.bootstrap.map(|bootstrap| self.source.read(&bootstrap, call)).transpose()?;
         call.pass(&self.change, &format!("alter link {}", self.name), self.scope.risk())?;
         let request = UpdateLinkRequest {
@@ -206,6 +198,6 @@ impl AlterArgs {
             local_retention_bytes: self.scope.local_retention,
             accept_exposure: self.scope.accept_exposure,
         };
-        report(&self.common, &client.send(&ALTER_LINK, [&self.name], &request).await?, "altered", "")
+        report(call, &client.send(&ALTER_LINK, [&self.name], &request).await?, "altered", "")
     }
 }

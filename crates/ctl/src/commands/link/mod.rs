@@ -13,12 +13,12 @@ mod verify;
 use chronik_admin_types::v1::{
     ChangeLinkRequest, DELETE_LINK, DESCRIBE_LINK, LIST_LINKS, PAUSE_LINK, RESUME_LINK,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::count;
 use clap::{Args, Subcommand, ValueEnum};
 
 use self::render::report;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
@@ -62,10 +62,6 @@ pub struct ListArgs {
     /// Order of the list, with the largest first [default: name]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of links.
@@ -85,10 +81,6 @@ pub struct DescribeArgs {
     /// Name of the link
     #[arg(add = completion::links())]
     pub name: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `link pause`, `resume` and `delete`.
@@ -101,10 +93,6 @@ pub struct NamedArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl LinkCommand {
@@ -119,16 +107,10 @@ impl LinkCommand {
             Self::Resume(args) => args.pause(call, false).await,
             Self::Delete(args) => args.delete(call).await,
             Self::List(args) => args.run(call).await,
-            Self::Describe(DescribeArgs { name, common }) => {
-                let link = call.client(&common)?.fetch_current(&DESCRIBE_LINK, [&name], &[]).await?;
+            Self::Describe(DescribeArgs { name }) => {
+                let link = call.client()?.fetch_current(&DESCRIBE_LINK, [&name], &[]).await?;
                 let names = || link.topics.iter().map(|topic| topic.topic.clone()).collect();
-                render_response(
-                    &common,
-                    "LinkDetail",
-                    &link,
-                    |width| render::description(&link, width),
-                    names,
-                )
+                call.report("LinkDetail", &link, |width| render::description(&link, width), names)
             }
         }
     }
@@ -136,7 +118,7 @@ impl LinkCommand {
 
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let mut links = call.client(&self.common)?.fetch_current(&LIST_LINKS, [], &[]).await?;
+        let mut links = call.client()?.fetch_current(&LIST_LINKS, [], &[]).await?;
         links.links.retain(|link| self.matching.matches(&link.name));
         links.links.sort_by(|a, b| match self.sort.unwrap_or(Sort::Name) {
             Sort::Name => a.name.cmp(&b.name),
@@ -150,7 +132,7 @@ impl ListArgs {
             [] if self.matching.is_given() => self.matching.no_match("link"),
             _ => render::list(&links, width),
         };
-        render_response(&self.common, "Links", &links, table, names)
+        call.report("Links", &links, table, names)
     }
 }
 
@@ -160,15 +142,15 @@ impl NamedArgs {
     }
 
     async fn pause(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {
-        let (client, verb) = (call.client(&self.common)?, if pauses { "pause" } else { "resume" });
+        let (client, verb) = (call.client()?, if pauses { "pause" } else { "resume" });
         call.pass(&self.change, &format!("{verb} link {}", self.name), Risk::Harmless)?;
         let endpoint = if pauses { &PAUSE_LINK } else { &RESUME_LINK };
         let changed = client.send(endpoint, [&self.name], &self.request()).await?;
-        report(&self.common, &changed, &format!("{verb}d"), "")
+        report(call, &changed, &format!("{verb}d"), "")
     }
 
     async fn delete(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         call.pass(
             &self.change,
             &format!("delete link {}, which cannot be resumed afterwards", self.name),
@@ -179,6 +161,6 @@ impl NamedArgs {
             0 => String::new(),
             topics => format!("Read-only until promoted or deleted: {}.\n", count(topics, "topic")),
         };
-        report(&self.common, &deleted, "deleted", &rest)
+        report(call, &deleted, "deleted", &rest)
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use chronik_common::admin::command::{CommonArgs, Console, Output};
+use chronik_common::admin::command::Console;
 use tokio::time::Instant;
 
 use crate::support::call::Call;
@@ -21,9 +21,9 @@ pub(super) struct ProgressLine<'c> {
 }
 
 impl<'c> ProgressLine<'c> {
-    pub(super) fn new(call: &'c Call<'_>, common: &CommonArgs) -> Self {
+    pub(super) fn new(call: &'c Call<'_>) -> Self {
         let console = call.session.console;
-        let is_silent = matches!(common.output, Output::Json | Output::Yaml) && !console.rewrites();
+        let is_silent = call.common.output.is_structured() && !console.rewrites();
         Self { console, is_silent, began: Instant::now(), shown: Mutex::default() }
     }
 

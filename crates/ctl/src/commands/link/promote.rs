@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use chronik_admin_types::v1::{PROMOTE_LINKED, PromoteLinkedRequest, PromotionReport};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input;
 use chronik_util::screen::{hanging, line, width};
@@ -11,7 +11,7 @@ use chronik_util::units::count;
 use clap::Args;
 
 use super::progress::ProgressLine;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 
@@ -45,15 +45,11 @@ pub struct PromoteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl PromoteArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let named = self.link.iter().map(|link| format!("the topics of link {link}"));
         let named = named.chain(self.topics.iter().cloned()).collect::<Vec<_>>().join(", ");
         let mut request = PromoteLinkedRequest {
@@ -65,19 +61,15 @@ impl PromoteArgs {
             reason: self.change.intent.reason.clone(),
         };
         if call.decides(&self.change) {
-            let plan = promote(&client, &request, ProgressLine::new(call, &self.common)).await?;
+            let plan = promote(&client, &request, ProgressLine::new(call)).await?;
             if !is_ready(&plan, &request) {
-                return report(&self.common, &plan, &request);
+                return report(call, &plan, &request);
             }
             call.session.console.note(&render(&plan, &request, width()));
         }
         call.pass(&self.change, &format!("permanently stop copying {named}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;
-        report(
-            &self.common,
-            &promote(&client, &request, ProgressLine::new(call, &self.common)).await?,
-            &request,
-        )
+        report(call, &promote(&client, &request, ProgressLine::new(call)).await?, &request)
     }
 }
 
@@ -101,12 +93,12 @@ fn is_ready(promotion: &PromotionReport, request: &PromoteLinkedRequest) -> bool
 }
 
 fn report(
-    common: &CommonArgs,
+    call: &Call<'_>,
     promotion: &PromotionReport,
     request: &PromoteLinkedRequest,
 ) -> Result<Report, CommandError> {
     let text = |width| render(promotion, request, width);
-    let report = render_response(common, "LinkPromotion", promotion, text, || promotion.topics.clone())?;
+    let report = call.report("LinkPromotion", promotion, text, || promotion.topics.clone())?;
     Ok(Report { exit_code: if is_ready(promotion, request) { 0 } else { NOT_READY }, ..report })
 }
 

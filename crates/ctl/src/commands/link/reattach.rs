@@ -1,12 +1,12 @@
 //! `link reattach`: discards promoted topics, so that their link copies them again.
 
 use chronik_admin_types::v1::{REATTACH, ReattachRequest, Reattachment, TopicAnswer};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::{completion, effect};
 
@@ -32,15 +32,11 @@ pub struct ReattachArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ReattachArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, reason) = (call.client(&self.common)?, self.change.intent.reason.clone());
+        let (client, reason) = (call.client()?, self.change.intent.reason.clone());
         let mut request = ReattachRequest { topics: self.topics, all: self.all, dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&REATTACH, [&self.name], &request).await?;
@@ -52,7 +48,7 @@ impl ReattachArgs {
         call.pass(&self.change, &what, Risk::Final(&self.name))?;
         request.dry_run = self.change.dry_run;
         let done = client.send(&REATTACH, [&self.name], &request).await?;
-        render_response(&self.common, "Reattachment", &done, |width| render(&done, width), || names(&done))
+        call.report("Reattachment", &done, |width| render(&done, width), || names(&done))
     }
 }
 

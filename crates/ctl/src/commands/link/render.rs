@@ -1,11 +1,11 @@
 //! The pages of `link list` and `link describe`, and what a change prints.
 
 use chronik_admin_types::v1::{LinkAnswer, LinkInfo, LinkView, Links, NotCopied};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, count, duration, grouped};
 
-use crate::support::call::render_response;
+use crate::support::call::Call;
 use crate::support::table::{facts, known, missing, number, prose, quantity, render, text, word};
 
 /// The most problems, and the most things that are not copied, on a page. JSON has all.
@@ -151,13 +151,13 @@ pub(super) fn section(out: &mut String, title: &str, entries: &[String], width: 
 
 /// Reports a change. `done` is its past participle, and `rest` follows the first line.
 pub(super) fn report(
-    common: &CommonArgs,
+    call: &Call<'_>,
     link: &LinkAnswer,
     done: &str,
     rest: &str,
 ) -> Result<Report, CommandError> {
     let text = |width| changed(link, done, rest, width);
-    render_response(common, "LinkAnswer", link, text, || link.topics.clone())
+    call.report("LinkAnswer", link, text, || link.topics.clone())
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{
     COMPARE_LINK, CompareLinkRequest, DESCRIBE_LINK, LIST_LINKS, LIST_TOPICS, LinkComparison, LinkVerdict,
     LinkVerification, LinkedTopicView, VERIFY_LINK, VerifyLinkRequest,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{count, grouped};
@@ -19,7 +19,7 @@ use futures::{StreamExt, stream};
 
 use super::progress::ProgressLine;
 use super::render::section;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::table::{number, render, text};
 
@@ -42,10 +42,6 @@ pub struct VerifyArgs {
     /// Only this topic; may be repeated
     #[arg(long = "topic", value_name = "TOPIC", add = completion::topics())]
     pub topics: Vec<String>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// A link's name, and those of its topics that are verified.
@@ -62,12 +58,12 @@ struct Verifier<'v> {
 
 impl VerifyArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let links = self.select(&client).await?;
         let topics = links.iter().flat_map(|(_, topics)| topics);
         let verifier = Verifier {
             client: &client,
-            line: ProgressLine::new(call, &self.common),
+            line: ProgressLine::new(call),
             partitions: topics
                 .flat_map(|topic| topic.partitions.iter().map(|it| (&*topic.topic, it.partition)))
                 .collect(),
@@ -102,13 +98,7 @@ impl VerifyArgs {
         };
         let differing =
             || verdict.partitions.iter().filter(|it| it.differing_records > 0).map(name).collect();
-        let report = render_response(
-            &self.common,
-            "LinkVerification",
-            &verdict,
-            |width| page(&verdict, width),
-            differing,
-        )?;
+        let report = call.report("LinkVerification", &verdict, |width| page(&verdict, width), differing)?;
         Ok(Report { exit_code, ..report })
     }
 

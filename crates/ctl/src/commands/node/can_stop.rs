@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes, Finding};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
 use chronik_util::screen::{line, width};
@@ -13,7 +13,7 @@ use clap::Args;
 use tokio::time::sleep;
 
 use crate::commands::health::render_findings;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::table::ids;
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
@@ -46,15 +46,11 @@ pub struct CanStopArgs {
     /// Stop waiting after this long, such as 90 (seconds) or 5m
     #[arg(long, value_name = "SECONDS", value_parser = seconds, requires = "wait")]
     pub timeout: Option<u64>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl CanStopArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         if !self.wait {
             let found = self.query(&client).await?;
             call.warn_if_stale(&client);
@@ -87,16 +83,12 @@ impl CanStopArgs {
 
     fn report(&self, found: &CanStopNodes, call: &Call<'_>) -> Result<Report, CommandError> {
         let affected = || found.reasons.iter().flat_map(Finding::object_texts).collect();
-        let text = |width| self.render(found, call, width);
+        let text = |width| render(found, |words| call.command(words), width);
         let report = match self.single().and(found.single()) {
-            Some(one) => render_response(&self.common, "CanStop", &one, text, affected),
-            None => render_response(&self.common, "CanStopNodes", found, text, affected),
+            Some(one) => call.report("CanStop", &one, text, affected),
+            None => call.report("CanStopNodes", found, text, affected),
         }?;
         Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
-    }
-
-    fn render(&self, found: &CanStopNodes, call: &Call<'_>, width: Option<u16>) -> String {
-        render(found, |words| call.session.command(words, &self.common), width)
     }
 
     /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries
@@ -112,7 +104,7 @@ impl CanStopArgs {
                 Ok(found) if found.can_stop || found.is_for_good => return Ok(found),
                 Ok(found) => (
                     found.reasons.iter().map(|r| r.code.to_string()).collect(),
-                    self.render(&found, call, width()),
+                    render(&found, |words| call.command(words), width()),
                 ),
                 Err(error) if error.is_passing() => (vec![String::new()], format!("No update: {error}")),
                 Err(error) => return Err(error.into()),

@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 
 use chronik_admin_types::NodeState;
 use chronik_admin_types::v1::{LIST_NODES, NodeInfo, NodeView};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::{bytes, duration};
 use clap::{Args, ValueEnum};
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, known, number, quantity, render, text, whole, word};
 
@@ -27,10 +27,6 @@ pub struct ListArgs {
     /// Sort by this column, the worst or busiest node first. By default, tables list nodes that are down first
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The order of a list of nodes.
@@ -50,21 +46,21 @@ pub enum Sort {
 
 impl ListArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut listed = client.fetch(&LIST_NODES, [], &[]).await?;
         call.warn_if_stale(&client);
         listed.nodes.retain(|NodeInfo { node, .. }| {
             let names = [node.node_id.to_string(), node.kafka.host.clone(), node.kafka.to_string()];
             names.iter().chain(&node.rack).any(|name| self.matching.matches(name))
         });
-        let usual = if self.common.output.is_for_people() { Sort::State } else { Sort::Id };
+        let usual = if call.common.output.is_for_people() { Sort::State } else { Sort::Id };
         sort(&mut listed.nodes, self.sort.unwrap_or(usual));
         let names = || listed.nodes.iter().map(|it| it.node.node_id.to_string()).collect();
         let table = |width| match &*listed.nodes {
             [] if self.matching.is_given() => self.matching.no_match("node"),
             nodes => table(nodes, self.sort, width),
         };
-        render_response(&self.common, "Nodes", &listed, table, names)
+        call.report("Nodes", &listed, table, names)
     }
 }
 

@@ -11,9 +11,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, NodeView, UNDRAIN_NODE};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{
-    AddNodeArgs, CommandError, CommonArgs, RemoveNodeArgs, Report, node_id,
-};
+use chronik_common::admin::command::{AddNodeArgs, CommandError, RemoveNodeArgs, Report, node_id};
 use chronik_util::input::seconds;
 use chronik_util::screen::line;
 use chronik_util::units::{bytes, count, duration, grouped};
@@ -27,7 +25,7 @@ use self::replace::ReplaceArgs;
 use self::scale_down::ScaleDownArgs;
 use crate::commands::cluster::{ClusterCommand, WithDryRun};
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{facts, known, whole, word};
@@ -75,10 +73,6 @@ pub struct DescribeArgs {
     /// Id of the node
     #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
     pub node_id: i32,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `node drain`.
@@ -102,10 +96,6 @@ pub struct DrainArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `node undrain`.
@@ -119,10 +109,6 @@ pub struct UndrainArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
@@ -150,13 +136,13 @@ impl NodeCommand {
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let node = client.fetch(&DESCRIBE_NODE, [&self.node_id.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let body = Body { node: &node };
-        let traffic = Excerpt::fetch(&client, &self.common, vec![("node", node.node_id.to_string())]).await;
+        let traffic = Excerpt::fetch(&client, call, vec![("node", node.node_id.to_string())]).await;
         let table = |width| describe(&node) + &traffic.render(width);
-        render_response(&self.common, "Node", &body, table, || vec![node.node_id.to_string()])
+        call.report("Node", &body, table, || vec![node.node_id.to_string()])
     }
 }
 
@@ -168,7 +154,7 @@ struct Body<'n> {
 
 impl DrainArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("move all leaderships off node {}", self.node_id);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
@@ -186,7 +172,7 @@ impl DrainArgs {
                 exit_code => (Stage::Moving, exit_code),
             }
         };
-        show_drain(&self.common, &drained, stage, exit_code)
+        show_drain(call, &drained, stage, exit_code)
     }
 
     /// Waits until the node leads nothing. Returns the exit code, which is 0 if that was reached.
@@ -223,7 +209,7 @@ impl DrainArgs {
 
 impl UndrainArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let effect = format!("move leaderships back to node {}", self.node_id);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
@@ -231,7 +217,7 @@ impl UndrainArgs {
         let undrained = client.send(&UNDRAIN_NODE, [&self.node_id.to_string()], &request).await?;
         let stage = if dry_run { Stage::Planned } else { Stage::Moving };
         let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };
-        show_drain(&self.common, &undrained, stage, exit_code)
+        show_drain(call, &undrained, stage, exit_code)
     }
 }
 
@@ -244,13 +230,13 @@ enum Stage {
 }
 
 fn show_drain(
-    common: &CommonArgs,
+    call: &Call<'_>,
     response: &DrainAnswer,
     stage: Stage,
     exit_code: u8,
 ) -> Result<Report, CommandError> {
     let names = || vec![response.node_id.to_string()];
-    let report = render_response(common, "NodeDrain", response, |_| render_drain(response, stage), names)?;
+    let report = call.report("NodeDrain", response, |_| render_drain(response, stage), names)?;
     Ok(Report { exit_code, ..report })
 }
 

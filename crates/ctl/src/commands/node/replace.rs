@@ -10,14 +10,14 @@ use chronik_admin_types::v1::{
 };
 use chronik_admin_types::{AddNodeRequest, NodeState, RemoveNodeRequest};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report, node_id};
+use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::HostPort;
 use chronik_util::input::seconds;
 use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{follow, retried};
@@ -63,15 +63,11 @@ pub struct ReplaceArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ReplaceArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, console, id) = (call.client(&self.common)?, call.session.console, self.node_id);
+        let (client, console, id) = (call.client()?, call.session.console, self.node_id);
         if self.change.dry_run || (self.successor.is_some() && call.decides(&self.change)) {
             let plan = self.check(&client).await?;
             if self.change.dry_run || plan.without_majority_total > 0 {
@@ -190,9 +186,7 @@ impl ReplaceArgs {
         stopped: Option<u8>,
     ) -> Result<Report, CommandError> {
         let text = |width| self.describe(call, replacement, self.change.dry_run, width);
-        let report = render_response(&self.common, "NodeReplacement", replacement, text, || {
-            vec![self.node_id.to_string()]
-        })?;
+        let report = call.report("NodeReplacement", replacement, text, || vec![self.node_id.to_string()])?;
         let exit_code = if replacement.without_majority_total > 0 { BLOCKED } else { stopped.unwrap_or(0) };
         Ok(Report { exit_code, ..report })
     }
@@ -204,7 +198,7 @@ impl ReplaceArgs {
         is_plan: bool,
         width: Option<u16>,
     ) -> String {
-        let command = |words: &str| call.session.command(words, &self.common);
+        let command = |words: &str| call.command(words);
         let (id, replicas) = (self.node_id, count(replacement.pending_replicas, "replica"));
         let text = match (replacement.state, self.successor) {
             (state, _) if replacement.without_majority_total > 0 => format!(

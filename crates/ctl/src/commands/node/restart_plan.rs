@@ -4,25 +4,12 @@
 
 use chronik_admin_types::v1::{LIST_NODES, NodeView};
 use chronik_admin_types::{NodeState, Role};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::CommandLine;
 use chronik_util::screen::line;
-use clap::Args;
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
-
-/// The arguments of `restart-plan`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "restart-plan",
-    "restart-plan -o name",
-]))]
-pub struct RestartPlanArgs {
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
-}
+use crate::support::call::Call;
 
 /// The restarts, in this order.
 #[derive(Debug, Serialize)]
@@ -40,15 +27,13 @@ struct Step {
     command: String,
 }
 
-impl RestartPlanArgs {
-    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
-        let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
-        call.warn_if_stale(&client);
-        let plan = Plan { steps: steps(&nodes, |words| call.session.command(words, &self.common)) };
-        let names = || plan.steps.iter().map(|step| step.node_id.to_string()).collect();
-        render_response(&self.common, "RestartPlan", &plan, |_| render(&plan), names)
-    }
+pub(crate) async fn run(call: &Call<'_>) -> Result<Report, CommandError> {
+    let client = call.client()?;
+    let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
+    call.warn_if_stale(&client);
+    let plan = Plan { steps: steps(&nodes, |words| call.command(words)) };
+    let names = || plan.steps.iter().map(|step| step.node_id.to_string()).collect();
+    call.report("RestartPlan", &plan, |_| render(&plan), names)
 }
 
 /// Puts the nodes in order. Those that are down come first, because no other node may be stopped while one is down. The

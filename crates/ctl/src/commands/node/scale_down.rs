@@ -5,14 +5,14 @@ use std::time::Duration;
 use chronik_admin_types::ErrorCode::OperationRunning;
 use chronik_admin_types::v1::{LIST_NODES, LIST_OPERATIONS, REMOVE_NODE};
 use chronik_admin_types::{OperationView, RemoveNodeRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, FollowArgs, Report, conclude, node_id};
+use chronik_common::admin::command::{CommandError, FollowArgs, Report, conclude, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
 use clap::Args;
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{INTERRUPTED, TIMED_OUT, retried};
 
@@ -33,10 +33,6 @@ pub struct ScaleDownArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 #[derive(Serialize)]
@@ -53,21 +49,15 @@ fn deployed_nodes(call: &Call<'_>) -> Option<i32> {
 impl ScaleDownArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         // A question names the client's cluster. A deployment that does not shrink needs no client.
-        let client = call.client(&self.common);
+        let client = call.client();
         call.pass(&self.change, &format!("remove all nodes above node {}", self.highest), Risk::Harmless)?;
         if let Some(deployed) = deployed_nodes(call).filter(|deployed| *deployed <= self.highest)
-            && let Err(error) = self.check_reachable(call).await
+            && let Err(error) = check_reachable(call).await
         {
             let text = format!(
                 "The cluster's nodes are unknown: {error}\nThe deployment has {deployed} nodes, so none was removed.\n"
             );
-            return render_response(
-                &self.common,
-                "ScaledDown",
-                &ScaledDown { removed: vec![] },
-                |_| text,
-                Vec::new,
-            );
+            return call.report("ScaledDown", &ScaledDown { removed: vec![] }, |_| text, Vec::new);
         }
         let client = client?;
         let started = Instant::now();
@@ -81,7 +71,7 @@ impl ScaleDownArgs {
             }
             let timeout = self.timeout.map(|seconds| seconds.saturating_sub(started.elapsed().as_secs()));
             let follow = FollowArgs { dry_run: self.change.dry_run, timeout, ..FollowArgs::default() };
-            let report = conclude(view, &client, &follow, &self.common, call.session).await?;
+            let report = conclude(view, &client, &follow, &call.common, call.session).await?;
             let must_stop = if is_removal {
                 report.exit_code != 0
             } else {
@@ -97,12 +87,7 @@ impl ScaleDownArgs {
             [] => format!("The cluster has no node above node {}.\n", self.highest),
             _ => format!("Removed nodes: {}.\n", names.join(", ")),
         };
-        render_response(&self.common, "ScaledDown", &ScaledDown { removed }, |_| text, || names)
-    }
-
-    async fn check_reachable(&self, call: &Call<'_>) -> Result<(), CommandError> {
-        call.client(&self.common)?.fetch(&LIST_NODES, [], &[]).await?;
-        Ok(())
+        call.report("ScaledDown", &ScaledDown { removed }, |_| text, || names)
     }
 
     /// Returns the highest id that is to be removed. The responding node may still list the last one that was
@@ -134,4 +119,9 @@ impl ScaleDownArgs {
             }
         }
     }
+}
+
+async fn check_reachable(call: &Call<'_>) -> Result<(), CommandError> {
+    call.client()?.fetch(&LIST_NODES, [], &[]).await?;
+    Ok(())
 }

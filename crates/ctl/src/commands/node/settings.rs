@@ -7,14 +7,14 @@ use chronik_admin_types::v1::{
     settings_scope,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_config::{live, policy};
 use chronik_metadata::{built_in, default_names, defaulted_by};
 use chronik_util::screen::{hanging, width};
 use chronik_util::units;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
-use crate::support::call::{Call, render_response};
+use crate::support::call::Call;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::{self, Preview};
 use crate::support::table::{Column, prose, render, text};
@@ -34,15 +34,14 @@ pub(crate) fn candidates(suffix: &'static str) -> ArgValueCandidates {
     })
 }
 
-pub(crate) async fn list(call: &Call<'_>, common: &CommonArgs) -> Result<Report, CommandError> {
-    let live = call.client(common)?.fetch_current(&LIST_SETTINGS, [], &[]).await?;
+pub(crate) async fn list(call: &Call<'_>) -> Result<Report, CommandError> {
+    let live = call.client()?.fetch_current(&LIST_SETTINGS, [], &[]).await?;
     let names = || live.settings.iter().map(|setting| setting.name.clone()).collect();
-    render_response(common, "LiveSettings", &live, |width| render_list(&live, width), names)
+    call.report("LiveSettings", &live, |width| render_list(&live, width), names)
 }
 
 pub(crate) async fn alter(
     call: &Call<'_>,
-    common: &CommonArgs,
     change: ChangeArgs,
     node_id: Option<i32>,
     settings: BTreeMap<String, Option<String>>,
@@ -58,7 +57,7 @@ pub(crate) async fn alter(
     }
     let has_defaults = settings.keys().any(|name| defaulted_by(name).is_some());
     let has_policy = settings.keys().any(|name| policy::Setting::named(name).is_some());
-    let client = call.client(common)?;
+    let client = call.client()?;
     let reason = change.intent.reason.clone();
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
     let what = format!("change the settings of {}", settings_scope(node_id));
@@ -84,14 +83,9 @@ pub(crate) async fn alter(
     } else {
         String::new()
     };
-    let report = render_response(
-        common,
-        "AlteredSettings",
-        &done,
-        |width| render_change(&done, width) + &losses,
-        names,
-    )?;
-    Ok(undo::with_hint(report, call, &client, common))
+    let report =
+        call.report("AlteredSettings", &done, |width| render_change(&done, width) + &losses, names)?;
+    Ok(undo::with_hint(report, call, &client))
 }
 
 const LIST: [Column; 3] = [text("NAME", 0), text("SCOPE", 0), prose("VALUE", 0)];

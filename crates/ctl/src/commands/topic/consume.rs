@@ -1,6 +1,6 @@
 //! `topic consume`: prints records. It joins no consumer group and commits no offsets.
 
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use clap::Args;
 
 use crate::support::call::{Call, help_end};
@@ -29,14 +29,10 @@ pub struct ConsumeArgs {
     /// How to print them.
     #[command(flatten)]
     pub print: PrintArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl ConsumeArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        Scan::new(call, &self.common, &self.topic, &self.range, &self.print, None)?.run(None).await
+        Scan::new(call, &self.topic, &self.range, &self.print, None)?.run(None).await
     }
 }

@@ -1,13 +1,13 @@
 //! `topic list`: the topics with their state, size, rate and last uses.
 
 use chronik_admin_types::v1::{LIST_TOPICS, TOPIC_USAGE, TopicView, Topics};
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CommandError, Output, Report};
 use chronik_util::units::bytes;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
 use super::undelete;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{missing_or_unreported, number, quantity, render, text, whole};
 use crate::support::usage::{ANY_USE, LastUses, READ, WRITE, WithUsage};
@@ -33,10 +33,6 @@ pub struct ListArgs {
     /// Order of the list, with the worst, largest or longest unused first [default: state in tables, otherwise name]
     #[arg(long, value_enum, ignore_case = true)]
     pub sort: Option<Sort>,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The orders of topics.
@@ -62,16 +58,16 @@ struct Listing<'a> {
 impl ListArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         if self.deleted {
-            return undelete::list(call, &self.common, &self.matching).await;
+            return undelete::list(call, &self.matching).await;
         }
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let query = self.internal.then(|| ("internal", "true".to_owned()));
         let mut all = client.fetch(&LIST_TOPICS, [], query.as_slice()).await?;
         call.warn_if_stale(&client);
         all.topics.retain(|topic| self.matching.matches(&topic.topic));
         let sort =
-            self.sort.unwrap_or(if self.common.output.is_for_people() { Sort::State } else { Sort::Name });
-        let uses = if all.topics.is_empty() || (self.common.output == Output::Name && !sort.is_by_use()) {
+            self.sort.unwrap_or(if call.common.output.is_for_people() { Sort::State } else { Sort::Name });
+        let uses = if all.topics.is_empty() || (call.common.output == Output::Name && !sort.is_by_use()) {
             LastUses::default()
         } else {
             LastUses::fetch(&client, &TOPIC_USAGE, None).await
@@ -83,17 +79,11 @@ impl ListArgs {
             [] if client.is_bound() => {
                 "There are no topics that the caller's ACLs allow it to describe.\n".to_owned()
             }
-            [] => call.next("There are no topics. To create one", "topic create NAME", &self.common),
+            [] => call.next("There are no topics. To create one", "topic create NAME"),
             _ => table(&all, &uses, sort, width),
         };
         let topics = all.topics.iter().map(|topic| uses.attach(&topic.topic, topic)).collect();
-        render_response(
-            &self.common,
-            "Topics",
-            &Listing { topics, missing_nodes: &all.missing_nodes },
-            table,
-            names,
-        )
+        call.report("Topics", &Listing { topics, missing_nodes: &all.missing_nodes }, table, names)
     }
 }
 

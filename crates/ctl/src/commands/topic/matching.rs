@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chronik_admin_types::v1::{ALTER_TOPIC, AlterTopicRequest, DELETE_TOPIC, DeleteTopicRequest, Effect};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::{bytes, count};
 
 use crate::support::bulk::{BulkChange, Objects};
@@ -15,13 +15,12 @@ use crate::support::preview::later_losses;
 
 pub(super) async fn alter(
     call: &Call<'_>,
-    common: &CommonArgs,
     change: &ChangeArgs,
     matching: &MatchArgs,
     partitions: Option<i32>,
     config: BTreeMap<String, Option<String>>,
 ) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+    let client = call.client()?;
     let send = async |topic: &str, dry_run| {
         let reason = change.intent.reason.clone();
         let request = AlterTopicRequest { partitions, config: config.clone(), dry_run, reason };
@@ -40,19 +39,17 @@ pub(super) async fn alter(
         );
         Ok(parts.join("; "))
     };
-    let bulk =
-        BulkChange { objects: Objects::Topics(matching), verb: "change", is_final: false, change, common };
+    let bulk = BulkChange { objects: Objects::Topics(matching), verb: "change", is_final: false, change };
     bulk.run(call, &client, send).await
 }
 
 pub(super) async fn delete(
     call: &Call<'_>,
-    common: &CommonArgs,
     change: &ChangeArgs,
     matching: &MatchArgs,
     permanent: bool,
 ) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+    let client = call.client()?;
     let send = async |topic: &str, dry_run| {
         let request =
             DeleteTopicRequest { dry_run, for_good: permanent, reason: change.intent.reason.clone() };
@@ -60,7 +57,7 @@ pub(super) async fn delete(
         Ok(plan.effect.as_ref().map_or(plan.message, summary))
     };
     let verb = if permanent { "permanently delete" } else { "delete" };
-    let bulk = BulkChange { objects: Objects::Topics(matching), verb, is_final: true, change, common };
+    let bulk = BulkChange { objects: Objects::Topics(matching), verb, is_final: true, change };
     bulk.run(call, &client, send).await
 }
 

@@ -19,7 +19,7 @@ use chronik_admin_types::v1::{
     TopicAnswer, TopicDetail,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::width;
 use chronik_util::units::{bytes, grouped};
 use clap::{Args, Subcommand};
@@ -33,7 +33,7 @@ use self::trim::TrimArgs;
 use self::undelete::UndeleteArgs;
 use crate::commands::partition;
 use crate::commands::traffic::Excerpt;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::pattern::MatchArgs;
@@ -85,10 +85,6 @@ pub struct DescribeArgs {
     /// Name of the topic
     #[arg(add = completion::topics())]
     pub topic: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `topic clients`.
@@ -98,10 +94,6 @@ pub struct ClientsArgs {
     /// Name of the topic
     #[arg(add = completion::topics())]
     pub topic: String,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `topic create`.
@@ -129,10 +121,6 @@ pub struct CreateArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `topic alter`.
@@ -166,10 +154,6 @@ pub struct AlterArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The arguments of `topic delete`.
@@ -193,10 +177,6 @@ pub struct DeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// Turns `--config NAME=VALUE` into `--set` where a topic is created or altered, because that is how Kafka's own tool
@@ -252,39 +232,31 @@ impl TopicCommand {
 
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let topic = client.fetch(&DESCRIBE_TOPIC, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
         let (traffic, uses) = tokio::join!(
-            Excerpt::fetch(&client, &self.common, vec![("topic", self.topic.clone())]),
+            Excerpt::fetch(&client, call, vec![("topic", self.topic.clone())]),
             LastUses::fetch(&client, &TOPIC_USAGE, Some(&self.topic))
         );
         let table = |width| describe(&topic, &uses, width) + &traffic.render(width);
-        render_response(&self.common, "Topic", &uses.attach(&self.topic, &topic), table, || {
-            vec![self.topic.clone()]
-        })
+        call.report("Topic", &uses.attach(&self.topic, &topic), table, || vec![self.topic.clone()])
     }
 }
 
 impl ClientsArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let response = client.fetch(&TOPIC_CLIENTS, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
         let names = || response.clients.iter().map(|client| client.client_id.clone()).collect();
-        render_response(
-            &self.common,
-            "TopicClients",
-            &response,
-            |width| effect::clients(&response, width),
-            names,
-        )
+        call.report("TopicClients", &response, |width| effect::clients(&response, width), names)
     }
 }
 
 impl CreateArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         call.pass(&self.change, &format!("create topic {}", self.topic), Risk::Harmless)?;
         let request = CreateTopicRequest {
             topic: self.topic,
@@ -300,7 +272,7 @@ impl CreateArgs {
                 "warning: unlike in Kafka, a partition with two replicas stops if either fails. Use three.",
             );
         }
-        done(&self.common, "TopicCreated", &created)
+        done(call, "TopicCreated", &created)
     }
 }
 
@@ -309,11 +281,8 @@ impl AlterArgs {
         let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
         let config = set.chain(self.unset.into_iter().map(|name| (name, None))).collect();
         match &self.topic {
-            Some(topic) => alter(call, &self.common, self.change, topic, self.partitions, config).await,
-            None => {
-                matching::alter(call, &self.common, &self.change, &self.matching, self.partitions, config)
-                    .await
-            }
+            Some(topic) => alter(call, self.change, topic, self.partitions, config).await,
+            None => matching::alter(call, &self.change, &self.matching, self.partitions, config).await,
         }
     }
 }
@@ -321,13 +290,12 @@ impl AlterArgs {
 /// Changes a topic. That needs a confirmation if it is destructive or affects a dependant.
 pub(crate) async fn alter(
     call: &Call<'_>,
-    common: &CommonArgs,
     change: ChangeArgs,
     topic: &str,
     partitions: Option<i32>,
     config: BTreeMap<String, Option<String>>,
 ) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+    let client = call.client()?;
     let what = format!("change topic {topic}");
     let mut request =
         AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
@@ -356,16 +324,16 @@ pub(crate) async fn alter(
         preview::review(call, &client, &change, &what, dry_run).await?;
     }
     request.dry_run = change.dry_run;
-    let report = done(common, "TopicAltered", &client.send(&ALTER_TOPIC, [topic], &request).await?)?;
-    Ok(undo::with_hint(report, call, &client, common))
+    let report = done(call, "TopicAltered", &client.send(&ALTER_TOPIC, [topic], &request).await?)?;
+    Ok(undo::with_hint(report, call, &client))
 }
 
 impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(topic) = &self.topic else {
-            return matching::delete(call, &self.common, &self.change, &self.matching, self.permanent).await;
+            return matching::delete(call, &self.change, &self.matching, self.permanent).await;
         };
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
         let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
         if call.decides(&self.change) {
@@ -375,18 +343,12 @@ impl DeleteArgs {
         let what = format!("delete topic {topic} and all its records");
         call.pass(&self.change, &what, Risk::Final(topic))?;
         request.dry_run = self.change.dry_run;
-        done(&self.common, "TopicDeleted", &client.send(&DELETE_TOPIC, [topic], &request).await?)
+        done(call, "TopicDeleted", &client.send(&DELETE_TOPIC, [topic], &request).await?)
     }
 }
 
-fn done(common: &CommonArgs, kind: &str, changed: &TopicAnswer) -> Result<Report, CommandError> {
-    render_response(
-        common,
-        kind,
-        changed,
-        |width| effect::render_effect(changed, width),
-        || vec![changed.topic.clone()],
-    )
+fn done(call: &Call<'_>, kind: &str, changed: &TopicAnswer) -> Result<Report, CommandError> {
+    call.report(kind, changed, |width| effect::render_effect(changed, width), || vec![changed.topic.clone()])
 }
 
 fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String {

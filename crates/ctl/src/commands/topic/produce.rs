@@ -14,14 +14,14 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
 use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
-use chronik_common::admin::command::{CommandError, CommonArgs, Output, Report};
+use chronik_common::admin::command::{CommandError, Output, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::units::{count, grouped};
 use chronik_util::{input, now_ms};
 use clap::{Args, value_parser};
 use serde::Serialize;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::expiry::Retention;
@@ -74,10 +74,6 @@ pub struct ProduceArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 /// The result of the command.
@@ -170,7 +166,7 @@ impl ProduceArgs {
             File::open(path)
                 .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", path.display())))
         });
-        let (file, client, console) = (file.transpose()?, call.client(&self.common)?, call.session.console);
+        let (file, client, console) = (file.transpose()?, call.client()?, call.session.console);
         call.pass(&self.change, &format!("write records to topic {}", self.topic), Risk::Harmless)?;
         let producer =
             client.new_producer(&self.topic, &ProducerRequest { dry_run: self.change.dry_run }).await?;
@@ -207,23 +203,13 @@ impl ProduceArgs {
             partitions,
             failure,
         };
-        if let Some(failure) = produced.failure.as_ref().filter(|_| !self.is_structured()) {
+        if let Some(failure) = produced.failure.as_ref().filter(|_| !call.common.output.is_structured()) {
             console.note(&format!("chronikctl: {}", failure.message));
         }
         let names =
             || produced.partitions.iter().map(|one| format!("{}-{}", self.topic, one.partition)).collect();
-        let report = render_response(
-            &self.common,
-            "RecordsProduced",
-            &produced,
-            |width| describe(&produced, width),
-            names,
-        )?;
+        let report = call.report("RecordsProduced", &produced, |width| describe(&produced, width), names)?;
         Ok(Report { exit_code: produced.failure.map_or(0, |failure| failure.exit_code), ..report })
-    }
-
-    fn is_structured(&self) -> bool {
-        matches!(self.common.output, Output::Json | Output::Yaml)
     }
 }
 
@@ -329,7 +315,11 @@ impl<'a> ExpiryCheck<'a> {
         if !prompts && !change.intent.yes && !change.dry_run {
             return Err(failure(format!("{risk}. To write such records anyway, pass --yes"), 2));
         }
-        notify(self.call.session.console, self.args.is_structured(), &format!("Warning: {risk}."));
+        notify(
+            self.call.session.console,
+            self.call.common.output.is_structured(),
+            &format!("Warning: {risk}."),
+        );
         if !prompts {
             return Ok(());
         }

@@ -3,12 +3,12 @@
 use chronik_admin_types::v1::{
     ERASE_TOPIC, EraseTopicRequest, ErasureState, TOPIC_ERASURES, TopicErasure, TopicErasures,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::input::seconds;
 use chronik_util::screen::{hanging, width};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::waiting::{follow, retried};
@@ -31,15 +31,11 @@ pub struct PurgeArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl PurgeArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, console) = (call.client(&self.common)?, call.session.console);
+        let (client, console) = (call.client()?, call.session.console);
         let request = |dry_run| EraseTopicRequest { dry_run, reason: self.change.intent.reason.clone() };
         let (client, topic) = (&client, &self.topic);
         let erase = |dry_run| {
@@ -64,13 +60,7 @@ impl PurgeArgs {
         let is_verified =
             erasures.warning.is_none() && erasures.topics.iter().all(|topic| topic.unverified.is_empty());
         let names = || erasures.topics.iter().map(|topic| topic.topic.clone()).collect();
-        let report = render_response(
-            &self.common,
-            "TopicErasures",
-            &erasures,
-            |width| describe(&erasures, width),
-            names,
-        )?;
+        let report = call.report("TopicErasures", &erasures, |width| describe(&erasures, width), names)?;
         Ok(Report { exit_code: stopped.unwrap_or(if is_verified { 0 } else { UNVERIFIED }), ..report })
     }
 }

@@ -3,7 +3,7 @@
 
 use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{RecordBytes, SearchFilter};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_schema::search::Condition;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, value_parser};
@@ -69,10 +69,6 @@ pub struct SearchArgs {
     /// How to print the matches.
     #[command(flatten)]
     pub print: PrintArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl SearchArgs {
@@ -93,9 +89,7 @@ impl SearchArgs {
                 .collect()
         };
         let choose = key.is_some().then_some::<Choose<'_>>(&candidates);
-        Scan::new(call, &self.common, &self.topic, &self.range, &self.print, Some((filter, self.field)))?
-            .run(choose)
-            .await
+        Scan::new(call, &self.topic, &self.range, &self.print, Some((filter, self.field)))?.run(choose).await
     }
 }
 

@@ -1,13 +1,13 @@
 //! `topic trim`: deletes the oldest records of a topic.
 
 use chronik_admin_types::v1::{TRIM_TOPIC, TrimTopicAnswer, TrimTopicRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::CommandLine;
 use chronik_util::screen::{line, paragraph, width};
 use chronik_util::units::{bytes, count};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::with_instant;
 use crate::support::table::{Column, number, quantity, render, text};
@@ -41,15 +41,11 @@ pub struct TrimArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl TrimArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let mut request = TrimTopicRequest {
             partitions: (!self.partitions.is_empty()).then_some(self.partitions),
             before_offset: self.before_offset,
@@ -70,7 +66,7 @@ impl TrimArgs {
             let mut out = describe(&trimmed, width);
             if trimmed.records > 0 && trimmed.can_undelete && !trimmed.dry_run {
                 let undelete = CommandLine::new("topic undelete --records").operand(&self.topic).to_string();
-                out += &call.next("\nTo undelete them", &undelete, &self.common);
+                out += &call.next("\nTo undelete them", &undelete);
             }
             out
         };
@@ -78,8 +74,8 @@ impl TrimArgs {
             let done = trimmed.partitions.iter().filter(|one| one.to > one.from && one.error.is_none());
             done.map(|one| format!("{}-{}", self.topic, one.partition)).collect()
         };
-        let report = render_response(&self.common, "TopicTrimmed", &trimmed, table, names)?;
-        let report = with_instant(report, self.before_time, &self.change, &self.common);
+        let report = call.report("TopicTrimmed", &trimmed, table, names)?;
+        let report = with_instant(report, self.before_time, &self.change, call);
         Ok(Report { exit_code: trimmed.partitions.iter().any(|one| one.error.is_some()).into(), ..report })
     }
 }

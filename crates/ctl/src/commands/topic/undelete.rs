@@ -1,10 +1,10 @@
 //! `topic undelete` and `topic list --deleted`: brings deleted topics back, and deleted records, as long as they are kept.
 
 use chronik_admin_types::v1::{DELETED_TOPICS, DeletedTopics, UNDELETE_TOPIC, UndeleteTopicRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use clap::Args;
 
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, quantity, render, text};
@@ -34,15 +34,11 @@ pub struct UndeleteArgs {
     /// Dry-run and confirmation options.
     #[command(flatten)]
     pub change: ChangeArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl UndeleteArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let what = if self.records { "records of topic" } else { "topic" };
         call.pass(&self.change, &format!("undelete {what} {}", self.topic), Risk::Harmless)?;
         let request = UndeleteTopicRequest {
@@ -53,17 +49,13 @@ impl UndeleteArgs {
         };
         let back = client.send(&UNDELETE_TOPIC, [&self.topic], &request).await?;
         let describe = |width| effect::render_effect(&back, width);
-        render_response(&self.common, "TopicUndeleted", &back, describe, || vec![back.topic.clone()])
+        call.report("TopicUndeleted", &back, describe, || vec![back.topic.clone()])
     }
 }
 
 /// Lists the topics that can be restored.
-pub(crate) async fn list(
-    call: &Call<'_>,
-    common: &CommonArgs,
-    matching: &MatchArgs,
-) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+pub(crate) async fn list(call: &Call<'_>, matching: &MatchArgs) -> Result<Report, CommandError> {
+    let client = call.client()?;
     let mut deleted = client.fetch(&DELETED_TOPICS, [], &[]).await?;
     deleted.topics.retain(|topic| matching.matches(&topic.topic));
     call.warn_if_stale(&client);
@@ -73,7 +65,7 @@ pub(crate) async fn list(
         [] => "There are no topics that can be undeleted.\n".to_owned(),
         _ => table(&deleted, width),
     };
-    render_response(common, "DeletedTopics", &deleted, shown, names)
+    call.report("DeletedTopics", &deleted, shown, names)
 }
 
 const TABLE: [Column; 5] =

@@ -3,25 +3,20 @@
 //! Must never: clear the cluster, which does not see the requests that miss it.
 
 use chronik_admin_types::v1::{Application, ClientActivity, ClientVitals, LIST_CLIENTS, ProduceLatency};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::ids;
 use chronik_util::now_ms;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, count, duration, seconds_between};
 
-use crate::support::call::{Call, render_response};
+use crate::support::call::Call;
 use crate::support::vitals::{self, gaps, period, rate};
 
 const DEFAULT_WINDOW_SECS: u64 = 300;
 const MAX_CLIENTS: usize = 50;
 
-pub(super) async fn run(
-    call: &Call<'_>,
-    name: &str,
-    since: Option<i64>,
-    common: &CommonArgs,
-) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
+pub(super) async fn run(call: &Call<'_>, name: &str, since: Option<i64>) -> Result<Report, CommandError> {
+    let client = call.client()?;
     let fetch = async |window_secs: u64| {
         let query = [
             ("name", name.to_owned()),
@@ -36,11 +31,11 @@ pub(super) async fn run(
         list = fetch(u64::MAX).await?;
     }
     let table = |width| {
-        let command = |words: &str| call.session.command(words, common);
+        let command = |words: &str| call.command(words);
         call.target.suggestions.text(&render(&list.clone().by_application(), name, &command, width))
     };
     let names = || list.clients.iter().map(|it| vitals::name(it).to_owned()).collect();
-    render_response(common, "ClientList", &list, table, names)
+    call.report("ClientList", &list, table, names)
 }
 
 fn render(list: &ClientActivity, name: &str, command: &dyn Fn(&str) -> String, width: Option<u16>) -> String {

@@ -9,7 +9,7 @@ use chronik_admin_types::v1::{
     ConnectionList, DESCRIBE_GROUP, GroupInfo, LIST_CONNECTIONS, Moment, Object, TIMELINE, TimelinePage,
     partition_named,
 };
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
 use chronik_util::screen::hanging;
 use chronik_util::units::count;
@@ -18,7 +18,7 @@ use clap::Args;
 use serde::Serialize;
 
 use self::load::PartitionLoad;
-use crate::support::call::{Call, help_end, render_response};
+use crate::support::call::{Call, help_end};
 use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
@@ -54,10 +54,6 @@ pub struct WhyArgs {
     /// The period.
     #[command(flatten)]
     pub period: PeriodArgs,
-
-    /// Connection and output options.
-    #[command(flatten)]
-    pub common: CommonArgs,
 }
 
 impl WhyArgs {
@@ -72,9 +68,9 @@ impl WhyArgs {
                     "a client is diagnosed up to the present; {remedy}"
                 )));
             }
-            return client::run(call, name, period.since_ms, &self.common).await;
+            return client::run(call, name, period.since_ms).await;
         }
-        let client = call.client(&self.common)?;
+        let client = call.client()?;
         let object = self.object.join(" ");
         let timeline = client.fetch(&TIMELINE, [&object], &period.query()).await?;
         if timeline.unavailable {
@@ -107,7 +103,7 @@ impl WhyArgs {
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
-            let command = |words: &str| call.session.command(words, &self.common);
+            let command = |words: &str| call.command(words);
             let state = group.as_ref().map(|group| {
                 let advice = vitals::advice(&group.diagnoses, &group.observations, &command, width);
                 render_group(group, now_ms(), width) + &advice + &reported + "\n"
@@ -116,22 +112,21 @@ impl WhyArgs {
                 ([], Some(group)) => {
                     let describe = CommandLine::new("group describe").operand(&group.summary.group);
                     let purpose = "No events in this period. To see its partitions and members";
-                    call.next(purpose, &describe.to_string(), &self.common)
+                    call.next(purpose, &describe.to_string())
                 }
                 ([], None) => {
                     let nothing = format!("No events for {} in this period", timeline.object);
-                    call.next(&format!("{nothing}. To see all events"), "events", &self.common)
+                    call.next(&format!("{nothing}. To see all events"), "events")
                 }
                 _ => render_timeline(timeline, width),
             };
-            let next =
-                group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call, &self.common)));
+            let next = group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call)));
             let load = load.as_ref().map(|load| load.render(width)).unwrap_or_default();
             state.unwrap_or_default() + &load + &history + &next.unwrap_or_default()
         };
-        let report = render_response(&self.common, "Timeline", &explanation, table, names)?;
+        let report = call.report("Timeline", &explanation, table, names)?;
         let note = truncation::older_entries(timeline.truncation, period, timeline.moments.len(), None);
-        Ok(truncation::with_note(report, note, call, &self.common))
+        Ok(truncation::with_note(report, note, call))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::io::IsTerminal;
 
 use chronik_admin_types::v1::{DiscardedRange, IsolationLevel, ReadRecordsRequest};
-use chronik_common::admin::command::{CommandError, CommonArgs, Report};
+use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::count;
 
 use super::decode::{Parts, RecordDecoder};
@@ -14,22 +14,21 @@ use crate::support::call::Call;
 
 pub(crate) async fn print_discarded(
     call: &Call<'_>,
-    common: &CommonArgs,
     print: &PrintArgs,
     ranges: &[DiscardedRange],
 ) -> Result<Report, CommandError> {
-    let client = call.client(common)?;
-    let note = |message: &str| notify(call.session.console, !common.output.is_for_people(), message);
+    let client = call.client()?;
+    let note = |message: &str| notify(call.session.console, !call.common.output.is_for_people(), message);
     let mut missing: u64 =
         ranges.iter().map(|range| range.last_offset.abs_diff(range.first_offset) + 1).sum();
     let mut ranges: Vec<_> = ranges.iter().filter(|range| !range.deleted).collect();
     ranges.sort_by_key(|range| (&range.topic, range.partition, range.first_offset));
     for of_topic in ranges.chunk_by(|a, b| a.topic == b.topic) {
         let topic = &of_topic[0].topic;
-        if of_topic.len() < ranges.len() && common.output.is_for_people() {
+        if of_topic.len() < ranges.len() && call.common.output.is_for_people() {
             note(&format!("Topic {topic}:"));
         }
-        let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
+        let printer = Printer::new(print, call.common.output, topic, std::io::stdout().is_terminal())?;
         let decoder = if printer.decodes() && !print.no_decode {
             call.decoder(&print.registry, &print.proto)?
         } else {

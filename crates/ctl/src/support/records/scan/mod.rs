@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use chronik_admin_types::ErrorCode::AclDenied;
 use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, CommonArgs, Console, Output, Report};
+use chronik_common::admin::command::{CommandError, Console, Report};
 use chronik_schema::search::{Condition, is_json};
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -118,14 +118,13 @@ pub(crate) struct Scan<'a> {
 impl<'a> Scan<'a> {
     pub(crate) fn new(
         call: &'a Call<'_>,
-        common: &CommonArgs,
         topic: &str,
         range: &'a RangeArgs,
         print: &PrintArgs,
         search: Option<(SearchFilter, Vec<Condition>)>,
     ) -> Result<Self, CommandError> {
         range.check().map_err(CommandError::usage)?;
-        let printer = Printer::new(print, common.output, topic, std::io::stdout().is_terminal())?;
+        let printer = Printer::new(print, call.common.output, topic, std::io::stdout().is_terminal())?;
         let (mut filter, conditions) = search.unzip();
         let conditions = conditions.unwrap_or_default();
         let decodes = !print.no_decode && (printer.decodes() || !conditions.is_empty());
@@ -135,7 +134,7 @@ impl<'a> Scan<'a> {
             filter.fields = fields.equalities();
         }
         let decoder = decoder.filter(|_| printer.decodes());
-        let (client, isolation) = (call.client(common)?, range.isolation.into());
+        let (client, isolation) = (call.client()?, range.isolation.into());
         Ok(Self {
             source: Source { client, topic: topic.to_owned(), topic_id: None, isolation },
             console: call.session.console,
@@ -144,7 +143,7 @@ impl<'a> Scan<'a> {
             fields,
             printer,
             decoder: decoder.map(|decoder| RecordDecoder::new(decoder, topic)),
-            is_structured: matches!(common.output, Output::Json | Output::Yaml),
+            is_structured: call.common.output.is_structured(),
             partition_count: 0,
             cursors: BTreeMap::new(),
             summary: Summary { topic: topic.to_owned(), ..Summary::default() },
