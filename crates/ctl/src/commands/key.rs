@@ -238,7 +238,7 @@ impl CreateArgs {
             allow,
             expires_in_ms,
             principal: self.principal,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
             name: self.name,
             role,
             dry_run: self.change.dry_run,
@@ -283,7 +283,7 @@ impl RevokeArgs {
         }
         let effect = format!("revoke key {} and end its sessions", self.id);
         call.pass(&self.change, &effect, Risk::Destructive)?;
-        let request = RevokeKeyRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason };
+        let request = RevokeKeyRequest { dry_run: self.change.dry_run, reason: self.change.reason };
         if self.change.dry_run {
             client.dry_run(&REVOKE_KEY, [&self.id], &request).await?;
             return validated(call, &effect, None);

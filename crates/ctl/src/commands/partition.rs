@@ -249,7 +249,7 @@ impl TransferArgs {
         let (topic, number) = self.which.partition;
         call.pass(&self.change, &format!("transfer the leadership of {topic}-{number}"), Risk::Harmless)?;
         let dry_run = self.change.dry_run;
-        let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.intent.reason };
+        let request = TransferLeaderRequest { to: self.to, dry_run, reason: self.change.reason };
         let moved = client.send(&TRANSFER_LEADER, [&topic, &number.to_string()], &request).await?;
         let names = || vec![format!("{topic}-{number}")];
         call.report("LeaderTransfer", &moved, |_| render_transfer(&moved, dry_run), names)

@@ -51,7 +51,7 @@ impl PromoteArgs {
             force: self.force,
             accept_loss: self.accept_loss,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
         };
         if self.change.dry_run {
             client.dry_run(&PROMOTE, [], &request).await?;

@@ -173,12 +173,8 @@ impl SetArgs {
         let effect = format!("set the quota for {}", quota_entity_text(&entity));
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let limits = self.limits.into_iter().map(|(name, limit)| (name, Some(limit))).collect();
-        let request = AlterQuotaRequest {
-            entity,
-            limits,
-            dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
-        };
+        let request =
+            AlterQuotaRequest { entity, limits, dry_run: self.change.dry_run, reason: self.change.reason };
         let report = if self.change.dry_run {
             client.dry_run(&ALTER_QUOTA, [], &request).await?;
             validated(call, &effect, None)?
@@ -198,7 +194,7 @@ impl DeleteArgs {
         let effect = format!("delete the quota for {}", quota_entity_text(&entity));
         // Clients that the quota has held back are not limited any more.
         call.pass(&self.change, &effect, Risk::Destructive)?;
-        let reason = self.change.intent.reason;
+        let reason = self.change.reason;
         if self.limits.is_empty() {
             let request = DeleteQuotaRequest { entity, dry_run: self.change.dry_run, reason };
             if self.change.dry_run {

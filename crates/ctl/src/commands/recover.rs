@@ -52,7 +52,7 @@ impl RecoverArgs {
             give_up_damaged: self.give_up_damaged,
             without_archive: self.without_archive,
             dry_run,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         let mut found = client.send(&RECOVER_PARTITIONS, [], &request(true)).await?;
         let goes_on = self.accept_loss && !self.change.dry_run;

@@ -86,7 +86,7 @@ impl RestoreArgs {
             accept_loss: self.accept_loss,
             accept_exposure: self.accept_exposure,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         let mut restored = client.send_until_complete(&RESTORE, &request).await?;
         let mut interruption = None;

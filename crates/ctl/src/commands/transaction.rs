@@ -156,7 +156,7 @@ impl ListArgs {
 impl AbortArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
-        let reason = self.change.intent.reason.clone();
+        let reason = self.change.reason.clone();
         let mut request = AbortTransactionRequest {
             transactional_id: self.id.clone(),
             serial: None,
@@ -191,7 +191,7 @@ impl AbortArgs {
 
 impl AcknowledgeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, reason) = (call.client()?, self.change.intent.reason.clone());
+        let (client, reason) = (call.client()?, self.change.reason.clone());
         let mut request = AcknowledgeTransactionsRequest { until_ms: None, dry_run: true, reason };
         if call.decides(&self.change) {
             let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;

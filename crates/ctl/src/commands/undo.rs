@@ -34,7 +34,7 @@ impl UndoArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let [id] = &*self.ids else { return self.undo_all(call, &client).await };
-        let mut request = UndoRequest { dry_run: true, reason: self.change.intent.reason.clone() };
+        let mut request = UndoRequest { dry_run: true, reason: self.change.reason.clone() };
         let what = format!("undo change {id}");
         // Only the node knows what the id stands for, and thus whether the undo needs a confirmation.
         let dry_run = async |client: &AdminClient| {
@@ -59,7 +59,7 @@ impl UndoArgs {
         let Self { ids, change } = self;
         let has_incomplete = Cell::new(false);
         let send = async |id: &str, dry_run| {
-            let request = UndoRequest { dry_run, reason: change.intent.reason.clone() };
+            let request = UndoRequest { dry_run, reason: change.reason.clone() };
             let result = client.send(&UNDO, [id], &request).await?;
             has_incomplete.set(has_incomplete.get() || is_incomplete(&result));
             Ok(summary(&result))

@@ -200,7 +200,7 @@ impl CreateArgs {
             name: self.given.name,
             password,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
         };
         if self.change.dry_run {
             client.dry_run(&CREATE_USER, [], &request).await?;
@@ -230,7 +230,7 @@ impl PasswordArgs {
             password,
             keep_old_ms,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         if self.change.dry_run {
             client.dry_run(&SET_PASSWORD, [&self.given.name], &request).await?;
@@ -296,8 +296,7 @@ impl DeleteArgs {
             &DependantsRequest { delete_users: vec![name.clone()], ..DependantsRequest::default() },
         )
         .await;
-        let request =
-            DeleteUserRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason.clone() };
+        let request = DeleteUserRequest { dry_run: self.change.dry_run, reason: self.change.reason.clone() };
         if self.change.dry_run {
             client.dry_run(&DELETE_USER, [name], &request).await?;
             let mut report = validated(call, &effect, Some(&affected))?;

@@ -60,7 +60,7 @@ impl Call<'_> {
 
     /// Lets a change pass, or returns why not; see [`confirm::pass`].
     pub fn pass(&self, change: &ChangeArgs, effect: &str, risk: Risk<'_>) -> Result<(), CommandError> {
-        self.pass_with(effect, risk, change.intent.yes, change.dry_run)
+        self.pass_with(effect, risk, change.yes, change.dry_run)
     }
 
     /// Like [`Call::pass`], for a command that has other arguments.
@@ -95,7 +95,7 @@ impl Call<'_> {
     /// does before deciding.
     pub fn decides(&self, change: &ChangeArgs) -> bool {
         let is_read_only = self.in_use.is_some_and(|in_use| in_use.context.read_only);
-        !change.intent.yes && !change.dry_run && !is_read_only && self.session.console.is_attended()
+        !change.yes && !change.dry_run && !is_read_only && self.session.console.is_attended()
     }
 
     /// Whether the context asks for a confirmation of every change.

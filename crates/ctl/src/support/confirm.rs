@@ -16,14 +16,6 @@ pub struct ChangeArgs {
     #[arg(long)]
     pub dry_run: bool,
 
-    /// Confirmation and audit options.
-    #[command(flatten)]
-    pub intent: IntentArgs,
-}
-
-/// The confirmation of a change, and its reason.
-#[derive(Debug, Clone, Default, Args)]
-pub struct IntentArgs {
     /// Do not ask for confirmation
     #[arg(short, long)]
     pub yes: bool,

@@ -37,7 +37,7 @@ pub(crate) async fn review(
 ) -> Result<(), CommandError> {
     if !call.decides(change) {
         call.pass(change, what, Risk::Harmless)?;
-        if change.dry_run || change.intent.yes {
+        if change.dry_run || change.yes {
             return Ok(());
         }
     }

@@ -191,12 +191,9 @@ impl CreateArgs {
             &DependantsRequest { create_acls: acls.clone(), ..DependantsRequest::default() },
         )
         .await;
-        let request = CreateAclsRequest {
-            acls,
-            dry_run: self.change.dry_run,
-            reason: self.change.intent.reason.clone(),
-        };
-        if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.intent.yes {
+        let request =
+            CreateAclsRequest { acls, dry_run: self.change.dry_run, reason: self.change.reason.clone() };
+        if !affected.unknown_because.is_empty() && !self.change.dry_run && !self.change.yes {
             // The cause of a failed lookup, such as a wrong key, may fail the change too. `--yes` is then no remedy.
             client.dry_run(&CREATE_ACLS, [], &request).await?;
         }
@@ -221,8 +218,8 @@ impl DeleteArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let filters = self.entries.to_delete()?;
         let client = call.client()?;
-        let ChangeArgs { dry_run, intent } = &self.change;
-        let mut request = DeleteAclsRequest { filters, dry_run: true, reason: intent.reason.clone() };
+        let ChangeArgs { dry_run, reason, .. } = &self.change;
+        let mut request = DeleteAclsRequest { filters, dry_run: true, reason: reason.clone() };
         let selected = client.send(&DELETE_ACLS, [], &request).await?;
         if selected.acls.is_empty() {
             return changed(call, "AclsSelected", &selected, "To be deleted");

@@ -162,7 +162,7 @@ impl ApplyArgs {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
             return Err(CommandError::Foreign { text, code: NoLeader, exit_code: 1 });
         }
-        let sender = Sender { client: &client, reason: change.intent.reason.clone() };
+        let sender = Sender { client: &client, reason: change.reason.clone() };
         sender.dry_run(&mut plan, &file).await?;
         sender.check_rights(&plan.changes).await?;
         // Scripts parse standard error after a failure, which is still possible.

@@ -108,7 +108,7 @@ impl UnfenceArgs {
 
 fn request(change: &ChangeArgs) -> TimelineRequest {
     let mut request = TimelineRequest::default();
-    (request.dry_run, request.reason) = (change.dry_run, change.intent.reason.clone());
+    (request.dry_run, request.reason) = (change.dry_run, change.reason.clone());
     request
 }
 

@@ -48,8 +48,7 @@ impl AlterArgs {
         call.pass(&self.change, &format!("change the settings of group {}", self.group), Risk::Harmless)?;
         let set = self.set.into_iter().map(|(name, value)| (name, Some(value)));
         let config = set.chain(self.unset.into_iter().map(|name| (name, None))).collect();
-        let request =
-            AlterGroupRequest { config, dry_run: self.change.dry_run, reason: self.change.intent.reason };
+        let request = AlterGroupRequest { config, dry_run: self.change.dry_run, reason: self.change.reason };
         let altered = client.send(&ALTER_GROUP, [&self.group], &request).await?;
         let text = |width| describe(&altered, request.dry_run, width);
         call.report("GroupAltered", &altered, text, || vec![self.group.clone()])

@@ -43,7 +43,7 @@ impl CopyArgs {
             source: self.source,
             topics: (!self.topics.is_empty()).then_some(self.topics),
             dry_run: true,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         if call.decides(&self.change) {
             let plan = client.send(&COPY_OFFSETS, [&self.target], &request).await?;

@@ -149,7 +149,7 @@ impl Pass<'_> {
                 republish: self.letters.republish,
                 include_unverified: self.letters.include_unverified,
                 dry_run: self.dry_run,
-                reason: self.change.intent.reason.clone(),
+                reason: self.change.reason.clone(),
             };
             while request.offset < bounds.end_offset {
                 let page = client.send(&REDELIVER_LETTERS, [group], &request).await?;

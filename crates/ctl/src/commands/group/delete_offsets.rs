@@ -36,7 +36,7 @@ impl DeleteOffsetsArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let effect = format!("delete the offsets of group {} in topic {}", self.group, self.topic);
-        let reason = self.change.intent.reason.clone();
+        let reason = self.change.reason.clone();
         let mut request = DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;

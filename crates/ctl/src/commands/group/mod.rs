@@ -209,7 +209,7 @@ impl DeleteArgs {
         let client = call.client()?;
         let Some(group) = &self.group else {
             let send = async |group: &str, dry_run| {
-                let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason.clone() };
+                let request = DeleteGroupRequest { dry_run, reason: self.change.reason.clone() };
                 client.send(&DELETE_GROUP, [group], &request).await.map(|it| {
                     if client.is_bound() {
                         it.message
@@ -232,7 +232,7 @@ impl DeleteArgs {
         let effect = format!("delete group {group} and its offsets");
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;
-        let request = DeleteGroupRequest { dry_run, reason: self.change.intent.reason };
+        let request = DeleteGroupRequest { dry_run, reason: self.change.reason };
         let message =
             Some(client.send(&DELETE_GROUP, [group], &request).await?.message).filter(|_| client.is_bound());
         let verb = if dry_run { "could be" } else { "is" };

@@ -55,7 +55,7 @@ impl PauseArgs {
             topics: (!self.topics.is_empty()).then_some(self.topics),
             partitions: (!self.partitions.is_empty()).then_some(self.partitions),
             dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
         };
         let endpoint = if pauses { &PAUSE_GROUP } else { &RESUME_GROUP };
         let (mut now, began) = (client.send(endpoint, [&self.group], &request).await?, Instant::now());

@@ -49,7 +49,7 @@ impl RedeliverArgs {
 
     async fn redeliver(&self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, group) = (call.client()?, &self.selection.group);
-        let reason = self.change.intent.reason.clone();
+        let reason = self.change.reason.clone();
         let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&REDELIVER, [group], &request).await?;

@@ -106,7 +106,7 @@ impl ResetArgs {
             partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
             to,
             dry_run: true,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         let send = async |group: &str, request: &ResetOffsetsRequest| {
             if self.live {

@@ -41,7 +41,7 @@ impl SkipArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let (topic, partition) = self.partition.unzip();
-        let reason = self.change.intent.reason.clone();
+        let reason = self.change.reason.clone();
         let (from, last) = self.offsets.unzip();
         let through = last.or(self.through);
         let mut request = SkipRecordsRequest {

@@ -138,7 +138,7 @@ impl ListArgs {
 
 impl NamedArgs {
     fn request(&self) -> ChangeLinkRequest {
-        ChangeLinkRequest { dry_run: self.change.dry_run, reason: self.change.intent.reason.clone() }
+        ChangeLinkRequest { dry_run: self.change.dry_run, reason: self.change.reason.clone() }
     }
 
     async fn pause(self, call: &Call<'_>, pauses: bool) -> Result<Report, CommandError> {

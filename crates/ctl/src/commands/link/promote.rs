@@ -58,7 +58,7 @@ impl PromoteArgs {
             idle_ms: self.idle.map(|idle| u64::try_from(idle.as_millis()).unwrap_or(u64::MAX)),
             force: self.force,
             dry_run: true,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         if call.decides(&self.change) {
             let plan = promote(&client, &request, ProgressLine::new(call)).await?;

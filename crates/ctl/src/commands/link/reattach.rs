@@ -36,7 +36,7 @@ pub struct ReattachArgs {
 
 impl ReattachArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, reason) = (call.client()?, self.change.intent.reason.clone());
+        let (client, reason) = (call.client()?, self.change.reason.clone());
         let mut request = ReattachRequest { topics: self.topics, all: self.all, dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&REATTACH, [&self.name], &request).await?;

@@ -158,7 +158,7 @@ impl DrainArgs {
         let effect = format!("move all leaderships off node {}", self.node_id);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
-        let request = DrainRequest { dry_run, reason: self.change.intent.reason.clone() };
+        let request = DrainRequest { dry_run, reason: self.change.reason.clone() };
         let drained = client.send(&DRAIN_NODE, [&self.node_id.to_string()], &request).await?;
         let (stage, exit_code) = if !drained.blocked_on.is_empty() {
             (if dry_run { Stage::Planned } else { Stage::Moving }, BLOCKED)
@@ -213,7 +213,7 @@ impl UndrainArgs {
         let effect = format!("move leaderships back to node {}", self.node_id);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let dry_run = self.change.dry_run;
-        let request = DrainRequest { dry_run, reason: self.change.intent.reason };
+        let request = DrainRequest { dry_run, reason: self.change.reason };
         let undrained = client.send(&UNDRAIN_NODE, [&self.node_id.to_string()], &request).await?;
         let stage = if dry_run { Stage::Planned } else { Stage::Moving };
         let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };

@@ -103,7 +103,7 @@ impl ReplaceArgs {
     }
 
     fn request(&self, dry_run: bool) -> ReplaceNodeRequest {
-        ReplaceNodeRequest { successor: self.successor, dry_run, reason: self.change.intent.reason.clone() }
+        ReplaceNodeRequest { successor: self.successor, dry_run, reason: self.change.reason.clone() }
     }
 
     /// Lets the cluster check the replacement without changing anything.
@@ -125,7 +125,7 @@ impl ReplaceArgs {
         let state = nodes.find(|node| node.node_id == node_id).map(|node| node.state);
         match (state, self.kafka.clone(), self.wal.clone(), self.raft.clone()) {
             (None | Some(NodeState::Invited), Some(kafka_addr), Some(wal_addr), Some(raft_addr)) => {
-                let (admin_addr, reason) = (self.admin_addr.clone(), self.change.intent.reason.clone());
+                let (admin_addr, reason) = (self.admin_addr.clone(), self.change.reason.clone());
                 Ok(Some(AddNodeRequest {
                     node_id,
                     kafka_addr,
@@ -165,7 +165,7 @@ impl ReplaceArgs {
             if replacement.is_member {
                 // The node may have returned meanwhile.
                 self.check(client).await?;
-                let reason = self.change.intent.reason.clone();
+                let reason = self.change.reason.clone();
                 let removal =
                     RemoveNodeRequest { node_id: self.node_id, force: true, dry_run: false, reason };
                 retried(|| client.send(&REMOVE_NODE, [], &removal)).await?;

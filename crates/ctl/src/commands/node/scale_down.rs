@@ -103,7 +103,7 @@ impl ScaleDownArgs {
         client: &AdminClient,
         node_id: i32,
     ) -> Result<(OperationView, bool), AdminError> {
-        let (dry_run, reason) = (self.change.dry_run, self.change.intent.reason.clone());
+        let (dry_run, reason) = (self.change.dry_run, self.change.reason.clone());
         let request = RemoveNodeRequest { node_id, force: false, dry_run, reason };
         loop {
             match retried(|| client.send(&REMOVE_NODE, [], &request)).await {

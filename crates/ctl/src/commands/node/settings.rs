@@ -58,7 +58,7 @@ pub(crate) async fn alter(
     let has_defaults = settings.keys().any(|name| defaulted_by(name).is_some());
     let has_policy = settings.keys().any(|name| policy::Setting::named(name).is_some());
     let client = call.client()?;
-    let reason = change.intent.reason.clone();
+    let reason = change.reason.clone();
     let mut request = AlterSettingsRequest { node_id, settings, dry_run: true, reason };
     let what = format!("change the settings of {}", settings_scope(node_id));
     let dry_run = async |client: &AdminClient| {

@@ -22,7 +22,7 @@ pub(super) async fn alter(
 ) -> Result<Report, CommandError> {
     let client = call.client()?;
     let send = async |topic: &str, dry_run| {
-        let reason = change.intent.reason.clone();
+        let reason = change.reason.clone();
         let request = AlterTopicRequest { partitions, config: config.clone(), dry_run, reason };
         let alter = async |client: &AdminClient| client.send(&ALTER_TOPIC, [topic], &request).await;
         let (plan, hazards) = client.with_hazards(alter).await?;
@@ -51,8 +51,7 @@ pub(super) async fn delete(
 ) -> Result<Report, CommandError> {
     let client = call.client()?;
     let send = async |topic: &str, dry_run| {
-        let request =
-            DeleteTopicRequest { dry_run, for_good: permanent, reason: change.intent.reason.clone() };
+        let request = DeleteTopicRequest { dry_run, for_good: permanent, reason: change.reason.clone() };
         let plan = client.send(&DELETE_TOPIC, [topic], &request).await?;
         Ok(plan.effect.as_ref().map_or(plan.message, summary))
     };

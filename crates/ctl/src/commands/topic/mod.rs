@@ -264,7 +264,7 @@ impl CreateArgs {
             replication_factor: self.replication_factor,
             config: self.set.into_iter().collect(),
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
         };
         let created = client.send(&CREATE_TOPIC, [], &request).await?;
         if request.replication_factor == Some(2) {
@@ -297,10 +297,9 @@ pub(crate) async fn alter(
 ) -> Result<Report, CommandError> {
     let client = call.client()?;
     let what = format!("change topic {topic}");
-    let mut request =
-        AlterTopicRequest { partitions, config, dry_run: true, reason: change.intent.reason.clone() };
+    let mut request = AlterTopicRequest { partitions, config, dry_run: true, reason: change.reason.clone() };
     let mut affected = DependantList::default();
-    if !change.dry_run && !change.intent.yes {
+    if !change.dry_run && !change.yes {
         let alteration = TopicAlteration { partitions, config: request.config.clone() };
         let alter_topics = BTreeMap::from([(topic.to_owned(), alteration)]);
         affected =
@@ -334,7 +333,7 @@ impl DeleteArgs {
             return matching::delete(call, &self.change, &self.matching, self.permanent).await;
         };
         let client = call.client()?;
-        let (for_good, reason) = (self.permanent, self.change.intent.reason.clone());
+        let (for_good, reason) = (self.permanent, self.change.reason.clone());
         let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
         if call.decides(&self.change) {
             let plan = client.send(&DELETE_TOPIC, [topic], &request).await?;

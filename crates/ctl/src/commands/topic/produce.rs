@@ -180,7 +180,7 @@ impl ProduceArgs {
             client: &client,
             topic: &self.topic,
             producer: &producer,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
             timeout: Duration::from_secs(self.timeout),
             stop: &stop,
             written: BTreeMap::new(),
@@ -312,7 +312,7 @@ impl<'a> ExpiryCheck<'a> {
         };
         // Without a file, the reply would be read as a record.
         let prompts = self.call.decides(change) && file.as_ref().is_some_and(|path| path.as_os_str() != "-");
-        if !prompts && !change.intent.yes && !change.dry_run {
+        if !prompts && !change.yes && !change.dry_run {
             return Err(failure(format!("{risk}. To write such records anyway, pass --yes"), 2));
         }
         notify(
@@ -388,8 +388,7 @@ impl Input<'_> {
 
     /// Returns the record of a line, and its partition unless any will do.
     fn record(&self, line: &[u8]) -> Result<Option<(NewRecord, Option<i32>)>> {
-        if self.args.lines.format == LineFormat::Text && !self.args.change.intent.yes && line.contains(&b'\r')
-        {
+        if self.args.lines.format == LineFormat::Text && !self.args.change.yes && line.contains(&b'\r') {
             bail!(
                 "it contains a carriage return, which does not end a record; convert such line ends with \
                         tr '\\r' '\\n', or pass --yes to keep it in the record"

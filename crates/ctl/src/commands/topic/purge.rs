@@ -36,7 +36,7 @@ pub struct PurgeArgs {
 impl PurgeArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, console) = (call.client()?, call.session.console);
-        let request = |dry_run| EraseTopicRequest { dry_run, reason: self.change.intent.reason.clone() };
+        let request = |dry_run| EraseTopicRequest { dry_run, reason: self.change.reason.clone() };
         let (client, topic) = (&client, &self.topic);
         let erase = |dry_run| {
             retried(move || async move { client.send(&ERASE_TOPIC, [topic], &request(dry_run)).await })

@@ -51,7 +51,7 @@ impl TrimArgs {
             before_offset: self.before_offset,
             before_timestamp_ms: self.before_time,
             dry_run: true,
-            reason: self.change.intent.reason.clone(),
+            reason: self.change.reason.clone(),
         };
         if call.decides(&self.change) {
             let plan = client.send(&TRIM_TOPIC, [&self.topic], &request).await?;

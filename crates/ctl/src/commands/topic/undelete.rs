@@ -45,7 +45,7 @@ impl UndeleteArgs {
             new_name: self.new_name,
             records: self.records,
             dry_run: self.change.dry_run,
-            reason: self.change.intent.reason,
+            reason: self.change.reason,
         };
         let back = client.send(&UNDELETE_TOPIC, [&self.topic], &request).await?;
         let describe = |width| effect::render_effect(&back, width);
