@@ -133,13 +133,15 @@ impl ClientCommand {
             Some(format!("\nClients in {period}:\n{table}{}", next.unwrap_or_default()))
         };
         let names = || list.connections.iter().map(|it| it.address.clone()).collect();
-        call.report(
-            "ClientConnections",
-            &Listing { connections: &list, vitals: vitals.as_ref() },
-            |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default(),
-            names,
-        )
-        .map(|report| Report { exit_code, ..report })
+        let table = |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default();
+        Ok(call
+            .report(
+                "ClientConnections",
+                &Listing { connections: &list, vitals: vitals.as_ref() },
+                table,
+                names,
+            )?
+            .with_exit_code(exit_code))
     }
 }
 

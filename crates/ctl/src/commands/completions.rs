@@ -39,6 +39,6 @@ impl CompletionsArgs {
             Shell::PowerShell => include_str!("../../../../completions/_chronikctl.ps1"),
             Shell::Zsh => include_str!("../../../../completions/_chronikctl"),
         };
-        Report { text: script.to_owned(), exit_code: 0 }
+        Report::new(script.to_owned())
     }
 }

@@ -127,12 +127,8 @@ impl ViewArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Some(id) = self.node_id else {
             let own = Own { entries: own_entries(call) };
-            return call.report(
-                "ClientConfig",
-                &own,
-                |w| self.table(&own.entries, w),
-                || names(&own.entries),
-            );
+            let table = |w| self.table(&own.entries, w);
+            return call.report("ClientConfig", &own, table, || names(&own.entries));
         };
         let client = call.client()?;
         let config: ConfigView = client.fetch(&NODE_CONFIG, [&id.to_string()], &[]).await?;

@@ -88,7 +88,7 @@ impl BundleArgs {
         let packed = Packed { file, nodes: packed, missing };
         let exit_code = u8::from(packed.nodes.is_empty());
         let names = || vec![packed.file.display().to_string()];
-        Ok(Report { exit_code, ..call.report("DebugBundle", &packed, |_| render(&packed), names)? })
+        Ok(call.report("DebugBundle", &packed, |_| render(&packed), names)?.with_exit_code(exit_code))
     }
 }
 

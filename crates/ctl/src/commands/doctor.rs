@@ -84,7 +84,7 @@ pub(crate) async fn run(call: &Call<'_>) -> Result<Report, CommandError> {
     let checks = Checks { worst, checks };
     let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
     let report = call.report("Doctor", &checks, |width| render(&checks.checks, width), names)?;
-    Ok(Report { exit_code: if worst == Outcome::Fail { FAILED } else { 0 }, ..report })
+    Ok(report.with_exit_code(if worst == Outcome::Fail { FAILED } else { 0 }))
 }
 
 /// Makes the checks. What cannot be checked because an earlier check failed is left out.

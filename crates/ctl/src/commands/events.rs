@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use chronik_admin_types::v1::{Event, EventPage, LIST_EVENTS};
-use chronik_common::admin::command::{CommandError, Output, Report};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Output, Report};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_util::screen::visible;
 use clap::Args;
@@ -15,8 +15,6 @@ use crate::support::{time, truncation};
 
 /// An id that no node knows: the stream then begins with everything that the node remembers.
 const FROM_THE_START: &str = "0-0";
-/// The exit code of a command that was interrupted.
-const INTERRUPTED: u8 = 130;
 
 /// The arguments of `events`.
 #[derive(Debug, Clone, Args)]
@@ -116,7 +114,7 @@ impl EventsArgs {
         loop {
             let item = tokio::select! {
                 item = stream.next() => item,
-                () = &mut interrupted => return Ok(Report { text: String::new(), exit_code: INTERRUPTED }),
+                () = &mut interrupted => return Ok(Report::empty(INTERRUPTED)),
             };
             match item {
                 Some(StreamEvent::Item(EventItem::Event(event)))

@@ -1,7 +1,7 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
 use chronik_admin_types::v1::{Finding, FindingCode, HealthReport, Severity, Verdict};
-use chronik_common::admin::command::{CommandError, Output, Report, present};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Output, Report, TIMED_OUT, present};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_util::input::seconds;
 use chronik_util::now_ms;
@@ -12,7 +12,7 @@ use clap::Args;
 use crate::support::call::{Call, help_end};
 use crate::support::table::word;
 use crate::support::truncation;
-use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
+use crate::support::waiting::{deadline_in, until};
 
 /// The exit code for a cluster that is not healthy.
 const UNHEALTHY: u8 = 10;
@@ -62,8 +62,8 @@ impl HealthArgs {
         loop {
             let item = tokio::select! {
                 item = stream.next() => item,
-                () = until(deadline) => return Ok(ended_with(TIMED_OUT)),
-                () = &mut interrupted => return Ok(ended_with(INTERRUPTED)),
+                () = until(deadline) => return Ok(Report::empty(TIMED_OUT)),
+                () = &mut interrupted => return Ok(Report::empty(INTERRUPTED)),
             };
             let health = match item {
                 Some(StreamEvent::Item(WatchItem::Snapshot(snapshot))) => Some(snapshot.health),
@@ -101,13 +101,13 @@ fn report(health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError
         health.findings.iter().fold((0, 0), |sum, it| (sum.0 + it.objects.len(), sum.1 + it.count));
     // The exit code is the verdict, however many objects are named.
     truncation::check_names(call, named, total);
-    Ok(Report { exit_code: exit_code(health), ..report })
+    Ok(report.with_exit_code(exit_code(health)))
 }
 
 fn update(health: &HealthReport, call: &Call<'_>) -> Result<String, CommandError> {
     let next = |words: &str| call.command(words);
     let output = if call.common.output == Output::Name { Output::Table } else { call.common.output };
-    present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)
+    Ok(present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)?.text)
 }
 
 fn exit_code(health: &HealthReport) -> u8 {

@@ -218,7 +218,7 @@ impl ListArgs {
                 )
         };
         let names = || found.partitions.iter().map(|p| format!("{}-{}", p.topic, p.partition)).collect();
-        call.report("Partitions", &found, table, names).map(|report| Report { exit_code, ..report })
+        Ok(call.report("Partitions", &found, table, names)?.with_exit_code(exit_code))
     }
 }
 

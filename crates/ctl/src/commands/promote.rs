@@ -60,7 +60,7 @@ impl PromoteArgs {
             for loss in &losses {
                 call.session.console.note(&visible(&format!("Warning: {loss}.")));
             }
-            return Ok(Report { exit_code: if losses.is_empty() { 0 } else { INCOMPLETE }, ..report });
+            return Ok(report.with_exit_code(if losses.is_empty() { 0 } else { INCOMPLETE }));
         }
         let mut promotion = pin!(client.send_until_complete(&PROMOTE, &request));
         let promoted = if let Ok(result) = tokio::time::timeout(NOTE_DELAY, &mut promotion).await {
@@ -73,7 +73,7 @@ impl PromoteArgs {
         };
         let shown = |width| render_promoted(&promoted, width);
         let report = call.report("Promoted", &promoted, shown, || vec![promoted.cluster.clone()])?;
-        Ok(Report { exit_code: exit_code(&promoted, self.without_archive), ..report })
+        Ok(report.with_exit_code(exit_code(&promoted, self.without_archive)))
     }
 }
 

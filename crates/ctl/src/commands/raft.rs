@@ -98,7 +98,7 @@ impl ListArgs {
             [] if groups.missing_nodes.is_empty() => call.next(NOT_LED, "partition list"),
             _ => list(&groups, &down, width),
         };
-        call.report("RaftGroups", &groups, table, names).map(|report| Report { exit_code, ..report })
+        Ok(call.report("RaftGroups", &groups, table, names)?.with_exit_code(exit_code))
     }
 }
 

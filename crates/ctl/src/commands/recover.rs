@@ -76,7 +76,7 @@ impl RecoverArgs {
         let report = call.report("Recovery", &found, table, names)?;
         let is_blocked = found.partitions.iter().any(|p| p.obstacle.is_some());
         let is_incomplete = goes_on && (!found.warnings.is_empty() || found.archive_trouble.is_some());
-        Ok(Report { exit_code: if is_blocked || is_incomplete { BLOCKED } else { 0 }, ..report })
+        Ok(report.with_exit_code(if is_blocked || is_incomplete { BLOCKED } else { 0 }))
     }
 }
 

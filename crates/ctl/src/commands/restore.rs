@@ -115,7 +115,7 @@ impl RestoreArgs {
         let report = call.report("Restored", &restored, shown, names)?;
         let report = with_instant(report, self.at, &self.change, call);
         let exit_code = interruption.unwrap_or(if restored.is_complete() { 0 } else { INCOMPLETE });
-        Ok(Report { exit_code, ..report })
+        Ok(report.with_exit_code(exit_code))
     }
 }
 

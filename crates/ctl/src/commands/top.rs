@@ -110,7 +110,7 @@ impl TopArgs {
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
                 call.session.console.note(&format!("{CHRONIKCTL}: {error}"));
-                Ok(Report { text: String::new(), exit_code: error.exit_code() })
+                Ok(Report::empty(error.exit_code()))
             }
         }
     }

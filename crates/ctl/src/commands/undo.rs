@@ -52,7 +52,7 @@ impl UndoArgs {
         let table = |width| describe(&undone, width) + verdict(&undone);
         let report = call.report("ChangeUndone", &undone, table, || vec![undone.object.to_string()])?;
         let exit_code = if is_incomplete(&undone) { INCOMPLETE } else { 0 };
-        Ok(with_hint(Report { exit_code, ..report }, call, &client))
+        Ok(with_hint(report.with_exit_code(exit_code), call, &client))
     }
 
     async fn undo_all(&self, call: &Call<'_>, client: &AdminClient) -> Result<Report, CommandError> {

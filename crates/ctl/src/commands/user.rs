@@ -266,12 +266,8 @@ impl GivenArgs {
 }
 
 fn shown(call: &Call<'_>, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
-    call.report(
-        "NewPassword",
-        new,
-        |_| render_password(new, done),
-        || new.password.clone().into_iter().collect(),
-    )
+    let table = |_| render_password(new, done);
+    call.report("NewPassword", new, table, || new.password.clone().into_iter().collect())
 }
 
 /// The result of a deletion.

@@ -15,6 +15,6 @@ impl VersionArgs {
     pub(crate) fn run(&self, commit: &str) -> Report {
         let version = env!("CARGO_PKG_VERSION");
         let text = if self.commit { format!("{commit}\n") } else { format!("{CHRONIKCTL} {version}\n") };
-        Report { text, exit_code: 0 }
+        Report::new(text)
     }
 }

@@ -190,7 +190,7 @@ impl BulkChange<'_> {
         };
         let table = |width| self.render(call, outcome, width) + end;
         let report = call.report("BulkChange", outcome, table, names)?;
-        Ok(Report { exit_code: outcome.has_failed().into(), ..report })
+        Ok(report.with_exit_code(outcome.has_failed().into()))
     }
 }
 

@@ -121,8 +121,7 @@ impl Call<'_> {
         table: impl FnOnce(Option<u16>) -> String,
         names: impl FnOnce() -> Vec<String>,
     ) -> Result<Report, CommandError> {
-        let text = present(self.common.output, kind, body, table, names)?;
-        Ok(Report { text, exit_code: 0 })
+        present(self.common.output, kind, body, table, names)
     }
 
     /// Warns the user if the response came from a node without a quorum.

@@ -100,10 +100,11 @@ pub(crate) fn validated(
 ) -> Result<Report, CommandError> {
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
+    let table = |_| text + DRY_RUN;
     call.report(
         "DryRun",
         &WithDependants { result: &Validated { change: what, dry_run: true }, dependants },
-        |_| text + DRY_RUN,
+        table,
         Vec::new,
     )
 }

@@ -3,13 +3,8 @@
 use std::time::Duration;
 
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, Console, Report};
+use chronik_common::admin::command::{CommandError, Console, INTERRUPTED, TIMED_OUT};
 use tokio::time::{Instant, sleep, sleep_until};
-
-/// The exit code of a wait that took too long.
-pub(crate) const TIMED_OUT: u8 = 11;
-/// The exit code of a wait that was interrupted.
-pub(crate) const INTERRUPTED: u8 = 130;
 
 const PAUSE: Duration = Duration::from_millis(500);
 /// How long a request is repeated while no node responds, or none has a metadata leader.
@@ -55,10 +50,6 @@ pub(crate) async fn follow(
         console.progress("");
     }
     outcome
-}
-
-pub(crate) fn ended_with(exit_code: u8) -> Report {
-    Report { text: String::new(), exit_code }
 }
 
 pub(crate) async fn until(deadline: Option<Instant>) {

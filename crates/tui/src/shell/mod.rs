@@ -99,7 +99,7 @@ impl TopError {
 /// Runs the dashboard until the user leaves. The report is empty, unless it is one snapshot. Its exit code is then
 /// 10 if the cluster is not healthy.
 pub async fn run(options: TopOptions, client: AdminClient) -> Result<Report, TopError> {
-    let empty = |()| Report { text: String::new(), exit_code: 0 };
+    let empty = |()| Report::empty(0);
     if options.once || !io::stdout().is_terminal() {
         return once(&options, &client).await;
     }

@@ -57,13 +57,7 @@ impl AddNodeArgs {
 
     pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
         let response = session.client(&self.common)?.send(&ADD_NODE, [], &self.request()).await?;
-        let text = present(
-            self.common.output,
-            "NodeAdded",
-            &response,
-            |_| render_added(&response),
-            || vec![self.node_id.to_string()],
-        )?;
-        Ok(Report { text, exit_code: 0 })
+        let names = || vec![self.node_id.to_string()];
+        present(self.common.output, "NodeAdded", &response, |_| render_added(&response), names)
     }
 }

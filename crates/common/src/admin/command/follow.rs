@@ -19,9 +19,9 @@ const NOT_DONE: u8 = 1;
 /// The exit code of a dry run that found a blocker.
 const IN_THE_WAY: u8 = 10;
 /// The exit code of a wait that took too long, while the operation goes on.
-const TIMED_OUT: u8 = 11;
-/// The exit code of a wait that was interrupted, while the operation goes on.
-const INTERRUPTED: u8 = 130;
+pub const TIMED_OUT: u8 = 11;
+/// The exit code of a command that was interrupted. An operation that it has started goes on.
+pub const INTERRUPTED: u8 = 130;
 
 /// The arguments of commands that start an operation.
 #[derive(Debug, Clone, Default, Args)]
@@ -56,11 +56,11 @@ pub async fn conclude(
 ) -> Result<Report, CommandError> {
     if follow.dry_run {
         let exit_code = if view.blocked_on.is_empty() { 0 } else { IN_THE_WAY };
-        return Ok(Report { text: show(view, common.output, render_plan)?, exit_code });
+        return Ok(show(view, common.output, render_plan)?.with_exit_code(exit_code));
     }
     if follow.no_wait && !view.state.is_finished() {
         session.console.note(&goes_on(&view, common, session.program));
-        return Ok(Report { text: show(view, common.output, render_operation)?, exit_code: 0 });
+        return show(view, common.output, render_operation);
     }
     watch(view, client, follow.timeout, common, session).await
 }
@@ -86,7 +86,7 @@ pub(super) async fn watch(
         Waited::TimedOut(view) => (view, TIMED_OUT),
         Waited::Interrupted(view) => (view, INTERRUPTED),
     };
-    Ok(Report { text: show(view, common.output, render_operation)?, exit_code })
+    Ok(show(view, common.output, render_operation)?.with_exit_code(exit_code))
 }
 
 /// Renders an operation in the requested output format.
@@ -94,7 +94,7 @@ pub(super) fn show(
     view: OperationView,
     output: Output,
     render: impl FnOnce(&OperationView, Option<u16>) -> String,
-) -> Result<String, CommandError> {
+) -> Result<Report, CommandError> {
     let name = view.operation_id.map(|id| id.to_string());
     let body = Body { operation: view };
     let table = |width| render(&body.operation, width);

@@ -34,7 +34,7 @@ pub use connection::{CommonArgs, Output, require_settings};
 pub use console::{Console, Terminal};
 pub use destructive::{agree, cluster_line, needs_yes, start_moves};
 pub use error::CommandError;
-pub use follow::{FollowArgs, conclude};
+pub use follow::{FollowArgs, INTERRUPTED, TIMED_OUT, conclude};
 pub use operation::{CancelArgs, ListArgs, OperationCommand, ShowArgs, WatchArgs};
 pub use present::present;
 pub use rebalance::RebalanceArgs;
@@ -136,6 +136,24 @@ pub struct Report {
     pub text: String,
     /// See [`EXIT_CODES`].
     pub exit_code: u8,
+}
+
+impl Report {
+    /// The report of a command that has succeeded.
+    pub fn new(text: String) -> Self {
+        Self { text, exit_code: 0 }
+    }
+
+    /// A report without text.
+    pub fn empty(exit_code: u8) -> Self {
+        Self { text: String::new(), exit_code }
+    }
+
+    /// Replaces the exit code.
+    #[must_use]
+    pub fn with_exit_code(self, exit_code: u8) -> Self {
+        Self { exit_code, ..self }
+    }
 }
 
 /// A running command. The future is boxed so that both programs share the code that is compiled here.

@@ -102,17 +102,14 @@ impl OperationCommand {
 impl ListArgs {
     async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
         let operations = session.client(&self.common)?.fetch_current(&LIST_OPERATIONS, [], &[]).await?;
-        let text = present(
-            self.common.output,
-            "Operations",
-            &operations,
-            |width| match &*operations.operations {
-                [] => session.next(NOTHING_MOVES, "rebalance --dry-run", &self.common),
-                _ => render_operations(&operations, now_ms(), width),
-            },
-            || operations.operations.iter().filter_map(|o| o.operation_id).map(|id| id.to_string()).collect(),
-        )?;
-        Ok(Report { text, exit_code: 0 })
+        let table = |width| match &*operations.operations {
+            [] => session.next(NOTHING_MOVES, "rebalance --dry-run", &self.common),
+            _ => render_operations(&operations, now_ms(), width),
+        };
+        let ids = operations.operations.iter().filter_map(|operation| operation.operation_id);
+        present(self.common.output, "Operations", &operations, table, || {
+            ids.map(|id| id.to_string()).collect()
+        })
     }
 }
 
@@ -122,7 +119,7 @@ impl ShowArgs {
             .client(&self.common)?
             .fetch_current(&DESCRIBE_OPERATION, [&self.id.to_string()], &[])
             .await?;
-        Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
+        show(view, self.common.output, render_operation)
     }
 }
 
@@ -144,6 +141,6 @@ impl CancelArgs {
                 &CancelRequest { dry_run: false, reason: self.reason },
             )
             .await?;
-        Ok(Report { text: show(view, self.common.output, render_operation)?, exit_code: 0 })
+        show(view, self.common.output, render_operation)
     }
 }

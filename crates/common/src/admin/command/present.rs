@@ -5,9 +5,9 @@ use chronik_admin_types::Envelope;
 use chronik_util::screen::{visible, visible_lines, width};
 use serde::Serialize;
 
-use super::{CommandError, Output};
+use super::{CommandError, Output, Report};
 
-/// Renders a response as text that ends with a newline. `table` gets the width of the terminal, or `None` if
+/// Renders a response as a report with exit code 0. `table` gets the width of the terminal, or `None` if
 /// the width is not limited; `names` returns what `-o name` prints.
 ///
 /// # Errors If the response cannot be written in that format.
@@ -17,13 +17,13 @@ pub fn present<T: Serialize>(
     response: &T,
     table: impl FnOnce(Option<u16>) -> String,
     names: impl FnOnce() -> Vec<String>,
-) -> Result<String, CommandError> {
-    match output {
-        Output::Table => Ok(visible_lines(&table(width())).into_owned()),
-        Output::Wide => Ok(visible_lines(&table(None)).into_owned()),
-        Output::Json | Output::Yaml => structured(output, kind, response),
-        Output::Name => Ok(names().iter().map(|name| visible(name).into_owned() + "\n").collect()),
-    }
+) -> Result<Report, CommandError> {
+    Ok(Report::new(match output {
+        Output::Table => visible_lines(&table(width())).into_owned(),
+        Output::Wide => visible_lines(&table(None)).into_owned(),
+        Output::Json | Output::Yaml => structured(output, kind, response)?,
+        Output::Name => names().iter().map(|name| visible(name).into_owned() + "\n").collect(),
+    }))
 }
 
 /// The version of what `-o json` and `-o yaml` print. Since version 2 all numbers are JSON numbers; version 1 wrote

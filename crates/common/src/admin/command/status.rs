@@ -46,7 +46,7 @@ impl StatusArgs {
         let tolerance = client.fetch(&FAULT_TOLERANCE, [], &[]).await.ok();
         let is_well = problems(&status).is_empty();
         let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));
-        let text = present(
+        let report = present(
             self.common.output,
             "ClusterStatus",
             &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref() },
@@ -56,6 +56,6 @@ impl StatusArgs {
             },
             || status.nodes.iter().map(|node| node.node_id.to_string()).collect(),
         )?;
-        Ok(Report { text, exit_code: if is_well { 0 } else { UNHEALTHY } })
+        Ok(report.with_exit_code(if is_well { 0 } else { UNHEALTHY }))
     }
 }

@@ -111,7 +111,7 @@ impl CheckArgs {
         let denied =
             || all.checks.iter().filter(|check| !check.decision.allowed).map(Check::subject).collect();
         let report = call.report("AclCheck", &all, |width| describe(&all, width), denied)?;
-        Ok(Report { exit_code: if allowed { 0 } else { DENIED }, ..report })
+        Ok(report.with_exit_code(if allowed { 0 } else { DENIED }))
     }
 
     /// Returns each operation to check, as the entry that would allow it.

@@ -176,7 +176,7 @@ impl ListArgs {
             [] => listed(&acls, self.sort, width) + &call.next(NO_ENTRIES, CREATE),
             _ => listed(&acls, self.sort, width),
         };
-        call.report("Acls", &acls, table, || names(&acls.acls)).map(|report| Report { exit_code, ..report })
+        Ok(call.report("Acls", &acls, table, || names(&acls.acls))?.with_exit_code(exit_code))
     }
 }
 
@@ -203,14 +203,14 @@ impl CreateArgs {
             rule_warnings::print(call, warnings);
             let acls = ChangedAcls { acls: request.acls };
             let report = planned(call, "AclsPlanned", &acls, "To be created", Some(&affected))?;
-            return Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report });
+            return Ok(report.with_exit_code(self.prepare.exit_code(call, &client).await));
         }
         let created = client.send(&CREATE_ACLS, [], &request).await?;
         rule_warnings::print(call, warnings);
         dependants::warn(call, &self.change, &affected);
         let report = changed(call, "AclsCreated", &created, "Created")?;
         let report = undo::with_hint(report, call, &client);
-        Ok(Report { exit_code: self.prepare.exit_code(call, &client).await, ..report })
+        Ok(report.with_exit_code(self.prepare.exit_code(call, &client).await))
     }
 }
 

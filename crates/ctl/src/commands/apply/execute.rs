@@ -14,7 +14,7 @@ use chronik_admin_types::v1::{
     CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DELETE_ACLS, DELETE_TOPIC, DELETE_USER,
     DeleteAclsRequest, DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
 };
-use chronik_common::admin::command::Console;
+use chronik_common::admin::command::{Console, INTERRUPTED};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::units::grouped;
@@ -28,8 +28,6 @@ use super::plan::{Change, Plan, Status, Step};
 /// How many bytes of ACL entries one request carries. A node accepts 64 KiB, including the reason.
 const BATCH_BYTES: usize = 32 << 10;
 
-/// The exit code after Ctrl-C.
-const INTERRUPTED: u8 = 130;
 /// The exit code after SIGTERM, as a shell reports it.
 const TERMINATED: u8 = 143;
 

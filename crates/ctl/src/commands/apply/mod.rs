@@ -217,7 +217,7 @@ impl ApplyArgs {
             .report(kind, &plan, |width| render::result(&plan, width), names)
             .inspect_err(|_| passwords.print_withheld())?;
         let exit_code = if exit_code == 0 { enforcement().await } else { exit_code };
-        Ok(Report { exit_code, ..report })
+        Ok(report.with_exit_code(exit_code))
     }
 }
 
@@ -289,5 +289,5 @@ fn usage(message: &str) -> CommandError {
 fn show(call: &Call<'_>, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
     let names = || plan.changes.iter().map(render::title).collect();
     let report = call.report(kind, plan, |width| render::plan(plan, width), names)?;
-    Ok(Report { exit_code, ..report })
+    Ok(report.with_exit_code(exit_code))
 }

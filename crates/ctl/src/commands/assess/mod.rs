@@ -86,8 +86,8 @@ impl AssessArgs {
         let facts = self.collect(&security, call).await?;
         let assessment = judge::assess(&Facts { requests, ..facts });
         let page = |width| render::render(&assessment, width);
-        let text = present(self.output, "Assessment", &assessment, page, || assessment.working_topics())?;
-        Ok(Report { text, exit_code: if assessment.is_clear() { 0 } else { NOT_AS_IT_IS } })
+        let report = present(self.output, "Assessment", &assessment, page, || assessment.working_topics())?;
+        Ok(report.with_exit_code(if assessment.is_clear() { 0 } else { NOT_AS_IT_IS }))
     }
 
     /// Collects the facts through the first broker that responds.

@@ -66,7 +66,7 @@ async fn status(call: &Call<'_>) -> Result<Report, CommandError> {
         behind.map(|node| node.node_id.to_string()).collect()
     };
     let report = call.report("BackupStatus", &status, |width| render_status(&status, width), behind)?;
-    Ok(Report { exit_code: if is_intact(&status) { 0 } else { INCOMPLETE }, ..report })
+    Ok(report.with_exit_code(if is_intact(&status) { 0 } else { INCOMPLETE }))
 }
 
 /// Whether the archive lacks no tiered records, and nothing keeps archiving, a restore or a standby from continuing.

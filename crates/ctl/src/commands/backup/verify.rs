@@ -76,7 +76,7 @@ impl VerifyArgs {
         let verified = Verified { topics, metadata: verify_metadata(&client).await? };
         let bad = || verified.topics.iter().filter(|it| it.is_bad()).map(|it| it.topic.clone()).collect();
         let report = call.report("VerifiedTopics", &verified, |width| verified.render(width), bad)?;
-        Ok(Report { exit_code: verified.exit_code(), ..report })
+        Ok(report.with_exit_code(verified.exit_code()))
     }
 }
 

@@ -133,7 +133,7 @@ impl CreateArgs {
         if !nodes.is_empty() {
             text += &configuration(&folder, &nodes)?;
         }
-        Ok(Report { text: visible_lines(&text).into_owned(), exit_code: 0 })
+        Ok(Report::new(visible_lines(&text).into_owned()))
     }
 
     fn nodes(&self, call: &Call<'_>) -> Result<Vec<Node>, CommandError> {
@@ -165,7 +165,7 @@ impl RenewArgs {
                 folder.renew(days, Keys::Keep)?.join(", ")
             )
         };
-        Ok(Report { text: visible_lines(&text).into_owned(), exit_code: 0 })
+        Ok(Report::new(visible_lines(&text).into_owned()))
     }
 }
 

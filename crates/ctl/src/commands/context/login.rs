@@ -93,7 +93,7 @@ impl LoginArgs {
         let in_use = InUse { name, context: context.clone(), named_by_flag: true };
         file.write(&contexts)?;
         check(call, &in_use).await?;
-        Ok(Report { text: format!("Logged in to context \"{}\".\n", visible(&in_use.name)), exit_code: 0 })
+        Ok(Report::new(format!("Logged in to context \"{}\".\n", visible(&in_use.name))))
     }
 
     /// Applies the flags to the saved settings. `--issuer` discards them, because they belong to their issuer.
@@ -135,7 +135,7 @@ impl LogoutArgs {
         contexts: &Contexts,
     ) -> Result<Report, CommandError> {
         let name = chosen(call, contexts, self.name.as_deref())?.name;
-        let mut report = end_login(call, file, &name, Report { text: String::new(), exit_code: 0 }).await?;
+        let mut report = end_login(call, file, &name, Report::empty(0)).await?;
         if report.text.is_empty() {
             report.text = format!("Context \"{}\" is not logged in.\n", visible(&name));
         }

@@ -168,7 +168,7 @@ fn change(
 ) -> Result<Report, CommandError> {
     let text = change(&mut contexts)?;
     file.write(&contexts)?;
-    Ok(Report { text, exit_code: 0 })
+    Ok(Report::new(text))
 }
 
 fn make_current(contexts: &mut Contexts, name: String) -> Result<String, CommandError> {
@@ -257,17 +257,8 @@ fn list(contexts: &Contexts, output: Output) -> Result<Report, CommandError> {
         })
         .collect();
     let names = || contexts.contexts.keys().cloned().collect();
-    let text = present(
-        output,
-        "Contexts",
-        contexts,
-        |width| match &*rows {
-            [] => NONE.to_owned(),
-            rows => render(&LIST, rows, width),
-        },
-        names,
-    )?;
-    Ok(Report { text, exit_code: 0 })
+    let table = |width| if rows.is_empty() { NONE.to_owned() } else { render(&LIST, &rows, width) };
+    present(output, "Contexts", contexts, table, names)
 }
 
 fn guard(context: &Context) -> String {
@@ -317,8 +308,7 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
         }
         facts(&rows)
     };
-    let text = present(args.output, "Context", context, table, || vec![name.clone()])?;
-    Ok(Report { text, exit_code: 0 })
+    present(args.output, "Context", context, table, || vec![name.clone()])
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Report};
 use chronik_tui::{Context, TopError, TopOptions, View, is_watched};
 use clap::Args;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -79,7 +79,7 @@ impl DemoArgs {
         };
         let (client, cluster, load) = tokio::select! {
             begun = begin => begun.map_err(|error| CommandError::Internal(error.to_string()))?,
-            () = signals.next() => return Ok(interrupted()),
+            () = signals.next() => return Ok(Report::empty(INTERRUPTED)),
         };
         console.note(&format!("Their data is in {} until the demo ends.", cluster.folder().display()));
         let scenario = Arc::new(Scenario::new(cluster, client.clone(), load.ledger()));
@@ -120,7 +120,7 @@ impl DemoArgs {
         let summary = scenario.summary();
         scenario.close().await;
         ended.map_err(|error| CommandError::Internal(error.to_string()))?;
-        let Some(checked) = checked else { return Ok(interrupted()) };
+        let Some(checked) = checked else { return Ok(Report::empty(INTERRUPTED)) };
         let checked = checked.map_err(CommandError::Internal)?;
         Ok(Report { text: format!("{checked}\n{summary}"), exit_code: u8::from(!checked.is_intact()) })
     }
@@ -158,10 +158,6 @@ impl DemoArgs {
         let scenario: Arc<dyn chronik_tui::Stage> = scenario;
         chronik_tui::record(&client, &scenario, file, LARGEST_RECORDING, time).await
     }
-}
-
-fn interrupted() -> Report {
-    Report { text: String::new(), exit_code: 130 }
 }
 
 /// All signals by which a user or the system asks a program to end. They are caught so that the nodes are

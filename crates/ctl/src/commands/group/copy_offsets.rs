@@ -56,7 +56,7 @@ impl CopyArgs {
         let text = |width| describe(&copied, request.dry_run, width) + note;
         let report = call.report("OffsetsCopied", &copied, text, || names(&copied))?;
         let exit_code = if copied.repeated > Some(0) { INCOMPLETE } else { 0 };
-        Ok(undo::with_hint(Report { exit_code, ..report }, call, &client))
+        Ok(undo::with_hint(report.with_exit_code(exit_code), call, &client))
     }
 }
 

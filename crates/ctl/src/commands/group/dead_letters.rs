@@ -90,7 +90,7 @@ pub(super) async fn redeliver(
     let summary = pass(dry_run).await?;
     let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };
     let report = call.report("DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
-    Ok(Report { exit_code: if summary.is_complete() { 0 } else { INCOMPLETE }, ..report })
+    Ok(report.with_exit_code(if summary.is_complete() { 0 } else { INCOMPLETE }))
 }
 
 async fn dead_letter_topic(client: &AdminClient, group: &str) -> Result<String, CommandError> {

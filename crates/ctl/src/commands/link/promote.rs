@@ -99,7 +99,7 @@ fn report(
 ) -> Result<Report, CommandError> {
     let text = |width| render(promotion, request, width);
     let report = call.report("LinkPromotion", promotion, text, || promotion.topics.clone())?;
-    Ok(Report { exit_code: if is_ready(promotion, request) { 0 } else { NOT_READY }, ..report })
+    Ok(report.with_exit_code(if is_ready(promotion, request) { 0 } else { NOT_READY }))
 }
 
 fn render(promotion: &PromotionReport, request: &PromoteLinkedRequest, width: Option<u16>) -> String {

@@ -99,7 +99,7 @@ impl VerifyArgs {
         let differing =
             || verdict.partitions.iter().filter(|it| it.differing_records > 0).map(name).collect();
         let report = call.report("LinkVerification", &verdict, |width| page(&verdict, width), differing)?;
-        Ok(Report { exit_code, ..report })
+        Ok(report.with_exit_code(exit_code))
     }
 
     async fn select(&self, client: &AdminClient) -> Result<Vec<Selection>, CommandError> {

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes, Finding};
-use chronik_common::admin::command::{CommandError, Report, node_id};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Report, TIMED_OUT, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
 use chronik_util::screen::{line, width};
@@ -16,7 +16,7 @@ use crate::commands::health::render_findings;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::table::ids;
-use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, ended_with, until};
+use crate::support::waiting::{deadline_in, until};
 
 /// The exit code of a node that must not be stopped now.
 const BLOCKED: u8 = 10;
@@ -67,7 +67,7 @@ impl CanStopArgs {
         if exit_code == TIMED_OUT && last_reported.is_empty() {
             console.note("No node has responded within the timeout.");
         }
-        Ok(ended_with(exit_code))
+        Ok(Report::empty(exit_code))
     }
 
     /// The node, if only one is named.
@@ -88,7 +88,7 @@ impl CanStopArgs {
             Some(one) => call.report("CanStop", &one, text, affected),
             None => call.report("CanStopNodes", found, text, affected),
         }?;
-        Ok(Report { exit_code: if found.can_stop { 0 } else { BLOCKED }, ..report })
+        Ok(report.with_exit_code(if found.can_stop { 0 } else { BLOCKED }))
     }
 
     /// Waits until the node may be stopped, and reports what it is waiting for whenever that changes. Retries

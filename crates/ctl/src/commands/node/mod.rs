@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, NodeView, UNDRAIN_NODE};
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{AddNodeArgs, CommandError, RemoveNodeArgs, Report, node_id};
+use chronik_common::admin::command::{
+    AddNodeArgs, CommandError, INTERRUPTED, RemoveNodeArgs, Report, TIMED_OUT, node_id,
+};
 use chronik_util::input::seconds;
 use chronik_util::screen::line;
 use chronik_util::units::{bytes, count, duration, grouped};
@@ -29,7 +31,7 @@ use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{facts, known, whole, word};
-use crate::support::waiting::{INTERRUPTED, TIMED_OUT, deadline_in, until};
+use crate::support::waiting::{deadline_in, until};
 
 /// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]
@@ -237,7 +239,7 @@ fn show_drain(
 ) -> Result<Report, CommandError> {
     let names = || vec![response.node_id.to_string()];
     let report = call.report("NodeDrain", response, |_| render_drain(response, stage), names)?;
-    Ok(Report { exit_code, ..report })
+    Ok(report.with_exit_code(exit_code))
 }
 
 fn describe(node: &NodeView) -> String {

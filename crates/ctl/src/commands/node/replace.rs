@@ -188,7 +188,7 @@ impl ReplaceArgs {
         let text = |width| self.describe(call, replacement, self.change.dry_run, width);
         let report = call.report("NodeReplacement", replacement, text, || vec![self.node_id.to_string()])?;
         let exit_code = if replacement.without_majority_total > 0 { BLOCKED } else { stopped.unwrap_or(0) };
-        Ok(Report { exit_code, ..report })
+        Ok(report.with_exit_code(exit_code))
     }
 
     fn describe(

@@ -5,7 +5,9 @@ use std::time::Duration;
 use chronik_admin_types::ErrorCode::OperationRunning;
 use chronik_admin_types::v1::{LIST_NODES, LIST_OPERATIONS, REMOVE_NODE};
 use chronik_admin_types::{OperationView, RemoveNodeRequest};
-use chronik_common::admin::command::{CommandError, FollowArgs, Report, conclude, node_id};
+use chronik_common::admin::command::{
+    CommandError, FollowArgs, INTERRUPTED, Report, TIMED_OUT, conclude, node_id,
+};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::input::seconds;
 use clap::Args;
@@ -14,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::waiting::{INTERRUPTED, TIMED_OUT, retried};
+use crate::support::waiting::retried;
 
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 

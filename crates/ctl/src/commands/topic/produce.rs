@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::ErrorCode::{AnswerLost, Unreachable};
 use chronik_admin_types::v1::{DESCRIBE_TOPIC, NewRecord, ProducerInfo, ProducerRequest, RecordBytes};
-use chronik_common::admin::command::{CommandError, Output, Report};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Report};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::units::{count, grouped};
 use chronik_util::{input, now_ms};
@@ -28,7 +28,7 @@ use crate::support::records::expiry::Retention;
 use crate::support::records::lines::{Lines, Next};
 use crate::support::records::parse::{LineArgs, LineFormat, Parser};
 use crate::support::records::writer::{Chunk, Incomplete, PartitionSummary, Writer};
-use crate::support::records::{INTERRUPTED, cause, notify, partitioner};
+use crate::support::records::{cause, notify, partitioner};
 use crate::support::table::{Column, known, number, render};
 
 /// The most records and bytes of a chunk. A larger record is a chunk of its own.
@@ -209,7 +209,7 @@ impl ProduceArgs {
         let names =
             || produced.partitions.iter().map(|one| format!("{}-{}", self.topic, one.partition)).collect();
         let report = call.report("RecordsProduced", &produced, |width| describe(&produced, width), names)?;
-        Ok(Report { exit_code: produced.failure.map_or(0, |failure| failure.exit_code), ..report })
+        Ok(report.with_exit_code(produced.failure.map_or(0, |failure| failure.exit_code)))
     }
 }
 

@@ -61,7 +61,7 @@ impl PurgeArgs {
             erasures.warning.is_none() && erasures.topics.iter().all(|topic| topic.unverified.is_empty());
         let names = || erasures.topics.iter().map(|topic| topic.topic.clone()).collect();
         let report = call.report("TopicErasures", &erasures, |width| describe(&erasures, width), names)?;
-        Ok(Report { exit_code: stopped.unwrap_or(if is_verified { 0 } else { UNVERIFIED }), ..report })
+        Ok(report.with_exit_code(stopped.unwrap_or(if is_verified { 0 } else { UNVERIFIED })))
     }
 }
 

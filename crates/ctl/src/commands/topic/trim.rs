@@ -76,7 +76,7 @@ impl TrimArgs {
         };
         let report = call.report("TopicTrimmed", &trimmed, table, names)?;
         let report = with_instant(report, self.before_time, &self.change, call);
-        Ok(Report { exit_code: trimmed.partitions.iter().any(|one| one.error.is_some()).into(), ..report })
+        Ok(report.with_exit_code(trimmed.partitions.iter().any(|one| one.error.is_some()).into()))
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) async fn print_discarded(
                     }
                     printer.print(record, &parts, &mut out)?;
                     if !stdout::write(&out)? {
-                        return Ok(Report { text: String::new(), exit_code: 0 });
+                        return Ok(Report::empty(0));
                     }
                 }
                 missing = missing.saturating_sub(page.records.len() as u64);
@@ -68,7 +68,7 @@ pub(crate) async fn print_discarded(
             count(missing, "discarded offset")
         ));
     }
-    Ok(Report { text: String::new(), exit_code: if missing > 0 { INCOMPLETE } else { 0 } })
+    Ok(Report::empty(if missing > 0 { INCOMPLETE } else { 0 }))
 }
 
 fn request(range: &DiscardedRange, offset: i64) -> ReadRecordsRequest {

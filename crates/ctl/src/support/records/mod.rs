@@ -34,8 +34,6 @@ use chronik_common::admin::command::Console;
 const PARALLEL_REQUESTS: usize = 6;
 /// The pause before a failed request is repeated, and between the polls of `--follow`.
 const PAUSE: Duration = Duration::from_millis(200);
-/// The exit code of a command that was interrupted.
-pub(crate) const INTERRUPTED: u8 = 130;
 
 /// Reads `NAME=VALUE`, or `NAME` for a header without a value.
 pub(crate) fn header(text: &str) -> RecordHeader {

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use chronik_admin_types::ErrorCode::AclDenied;
 use chronik_admin_types::v1::{PartitionOffsets, RecordOffsets, RecordPage, RecordView, SearchFilter};
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::{CommandError, Console, Report};
+use chronik_common::admin::command::{CommandError, Console, INTERRUPTED, Report};
 use chronik_schema::search::{Condition, is_json};
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -27,7 +27,7 @@ use super::fields::FieldSearch;
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
 use super::summary::{self, NotRead, Summary, not_read_lines};
-use super::{INTERRUPTED, PARALLEL_REQUESTS, PAUSE, conditions, stdout};
+use super::{PARALLEL_REQUESTS, PAUSE, conditions, stdout};
 use crate::support::INCOMPLETE;
 use crate::support::call::Call;
 
@@ -164,7 +164,7 @@ impl<'a> Scan<'a> {
         let mut exit_code = if self.has_fault || self.fields.has_fault { INCOMPLETE } else { 0 };
         match outcome {
             Err(Stop::Failed(error)) => return Err(error),
-            Err(Stop::PipeClosed) => return Ok(Report { text: String::new(), exit_code: 0 }),
+            Err(Stop::PipeClosed) => return Ok(Report::empty(0)),
             Err(Stop::Interrupted) => {
                 self.abandon(summary::INTERRUPTED, "the command was interrupted");
                 exit_code = INTERRUPTED;
@@ -179,7 +179,7 @@ impl<'a> Scan<'a> {
         {
             return Err(CommandError::Usage(ambiguity));
         }
-        Ok(Report { text: String::new(), exit_code })
+        Ok(Report::empty(exit_code))
     }
 
     async fn read(&mut self, choose: Option<Choose<'_>>) -> Result<(), Stop> {
