@@ -37,7 +37,7 @@ impl AuditArgs {
         let log = client.fetch(&LIST_AUDIT, [], &query).await?;
         call.warn_if_stale(&client);
         if log.unavailable {
-            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
+            call.note(truncation::HISTORY_UNAVAILABLE);
         }
         let names =
             || log.entries.iter().map(|it| format!("{} {}", it.entry.action, it.entry.object)).collect();

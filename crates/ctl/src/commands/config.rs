@@ -164,7 +164,7 @@ fn own_entries(call: &Call<'_>) -> Vec<ConfigEntry> {
     // `--config` takes precedence over the variable and the context.
     let admin =
         flag("--admin", admin_flag).or(named_admin.filter(|_| call.common.config.is_none())).or_else(|| {
-            let unusable = |error: &CommandError| call.session.console.note(&format!("Warning: {error}"));
+            let unusable = |error: &CommandError| call.note(&format!("Warning: {error}"));
             let addresses = call.common.addresses(environment).inspect_err(unusable).ok()?;
             let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
             let origin =

@@ -59,13 +59,13 @@ impl EventsArgs {
         let client = call.client()?;
         let events = client.fetch(&LIST_EVENTS, [], &self.query(period)).await?;
         if events.unavailable || events.position.is_none() {
-            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
+            call.note(truncation::HISTORY_UNAVAILABLE);
         }
         let note =
             truncation::older_entries(events.truncation, period, events.events.len(), Some(self.limit));
         if self.follow {
             if note.is_some() {
-                call.session.console.note("Older events are omitted; list them without --follow.");
+                call.note("Older events are omitted; list them without --follow.");
             }
             return self.follow(events, period, &client, call).await;
         }

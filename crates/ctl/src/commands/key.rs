@@ -278,7 +278,7 @@ impl RevokeArgs {
             let clients =
                 LastUses::fetch(&client, &KEY_USAGE, Some(&self.id)).await.clients(&self.id, width());
             if !clients.is_empty() {
-                call.session.console.note(clients.trim_start());
+                call.note(clients.trim_start());
             }
         }
         let effect = format!("revoke key {} and end its sessions", self.id);

@@ -58,7 +58,7 @@ impl PromoteArgs {
             let report = validated(call, effect, None)?;
             let losses = overridden(&client, &request).await?;
             for loss in &losses {
-                call.session.console.note(&visible(&format!("Warning: {loss}.")));
+                call.note(&visible(&format!("Warning: {loss}.")));
             }
             return Ok(report.with_exit_code(if losses.is_empty() { 0 } else { INCOMPLETE }));
         }
@@ -67,7 +67,7 @@ impl PromoteArgs {
             result?
         } else {
             if !self.force {
-                call.session.console.note(WAITING);
+                call.note(WAITING);
             }
             promotion.await?
         };

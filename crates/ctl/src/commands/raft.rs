@@ -88,7 +88,7 @@ impl ListArgs {
         let exit_code = truncation::check_names(call, groups.groups.len(), groups.total);
         call.warn_if_stale(&client);
         if groups.unknown_groups.len() >= self.limit as usize {
-            call.session.console.note("The unreported partitions are counted only up to --limit.");
+            call.note("The unreported partitions are counted only up to --limit.");
         }
         let names = || groups.groups.iter().map(|group| group.name.clone()).collect();
         let table = |width| match &*groups.groups {

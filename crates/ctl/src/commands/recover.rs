@@ -59,11 +59,7 @@ impl RecoverArgs {
         if goes_on {
             if call.decides(&self.change) && !found.partitions.is_empty() {
                 let width = chronik_util::screen::width();
-                call.session.console.note(&with_warnings(
-                    table(&found.partitions, width),
-                    &found.warnings,
-                    width,
-                ));
+                call.note(&with_warnings(table(&found.partitions, width), &found.warnings, width));
             }
             call.pass(&self.change, &effect(&self.lost, &found), Risk::Destructive)?;
             found = client.send(&RECOVER_PARTITIONS, [], &request(false)).await?;

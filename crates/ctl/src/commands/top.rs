@@ -109,7 +109,7 @@ impl TopArgs {
             Ok(report) => Ok(report),
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
-                call.session.console.note(&format!("{CHRONIKCTL}: {error}"));
+                call.note(&format!("{CHRONIKCTL}: {error}"));
                 Ok(Report::empty(error.exit_code()))
             }
         }
@@ -119,7 +119,7 @@ impl TopArgs {
         let decoder = match call.decoder(&self.registry, &self.proto) {
             // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
             Err(error) if self.proto.files.is_empty() => {
-                call.session.console.note(&format!("Records are not decoded: {error}"));
+                call.note(&format!("Records are not decoded: {error}"));
                 None
             }
             decoder => decoder?,

@@ -20,6 +20,7 @@ use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::pattern::MatchArgs;
+use crate::support::preview::DRY_RUN;
 use crate::support::table::{Column, known, number, prose, render, text, word};
 
 /// The subcommands for transactions.
@@ -132,7 +133,7 @@ impl ListArgs {
         }
         let names = || {
             if let Some(omissions) = omissions(&found) {
-                call.session.console.note(&omissions);
+                call.note(&omissions);
             }
             let mut named = HashSet::new();
             found
@@ -166,7 +167,7 @@ impl AbortArgs {
         if call.decides(&self.change) {
             let shown = client.send(&ABORT_TRANSACTION, [], &request).await?.transaction;
             request.serial = Some(shown.serial);
-            call.session.console.note(&rows(&[shown], now_ms(), width()));
+            call.note(&rows(&[shown], now_ms(), width()));
         }
         let id = visible(&self.id);
         call.pass(&self.change, &format!("abort the transaction of {id}"), Risk::Destructive)?;
@@ -180,7 +181,7 @@ impl AbortArgs {
         let table = |width| {
             if aborted.dry_run {
                 let shown = rows(std::slice::from_ref(&aborted.transaction), now_ms(), width);
-                shown + "\nNothing was changed: this was a dry run.\n"
+                shown + DRY_RUN
             } else {
                 format!("The transaction of {} is aborted.\n", chronik_util::screen::visible(&id))
             }
@@ -196,7 +197,7 @@ impl AcknowledgeArgs {
         if call.decides(&self.change) {
             let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
             request.until_ms = Some(shown.until_ms);
-            call.session.console.note(&findings(&shown));
+            call.note(&findings(&shown));
         }
         let effect = "let the producers of incomplete transactions continue";
         call.pass(&self.change, effect, Risk::Destructive)?;
@@ -204,7 +205,7 @@ impl AcknowledgeArgs {
         let acknowledged = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
         let table = |_| {
             if acknowledged.dry_run {
-                findings(&acknowledged) + "\nNothing was changed: this was a dry run.\n"
+                findings(&acknowledged) + DRY_RUN
             } else if acknowledged.producers.is_empty() {
                 findings(&acknowledged)
             } else {

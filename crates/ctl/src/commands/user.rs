@@ -245,7 +245,7 @@ impl PasswordArgs {
         // Standard output ends with the password, which scripts may rely on.
         if new.old_password_until_ms.is_some() && call.session.console.is_attended() {
             let describe = CommandLine::new("user describe").operand(&new.name).to_string();
-            call.session.console.note(&call.next("To see who still uses the old password", &describe));
+            call.note(&call.next("To see who still uses the old password", &describe));
         }
         shown(call, &new, "has a new password")
     }
@@ -253,9 +253,7 @@ impl PasswordArgs {
 
 fn warn_of_spaces(call: &Call<'_>, password: Option<&str>) {
     if password.is_some_and(|password| password.trim() != password) {
-        call.session
-            .console
-            .note("Warning: the password begins or ends with white space, which clients must send too.");
+        call.note("Warning: the password begins or ends with white space, which clients must send too.");
     }
 }
 
@@ -306,7 +304,7 @@ impl DeleteArgs {
             && let text = preview().await
             && !text.is_empty()
         {
-            call.session.console.note(text.trim_start());
+            call.note(text.trim_start());
         }
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         client.send(&DELETE_USER, [name], &request).await?;

@@ -98,7 +98,7 @@ impl BulkChange<'_> {
             return self.report(call, &outcome, &format!("\nThis would {what}.{DRY_RUN}"));
         }
         if call.decides(self.change) {
-            call.session.console.note(&self.render(call, &outcome, width()));
+            call.note(&self.render(call, &outcome, width()));
             call.pass(self.change, &what, risk)?;
         }
         outcome.dry_run = false;
@@ -183,7 +183,7 @@ impl BulkChange<'_> {
     fn report(&self, call: &Call<'_>, outcome: &Outcome, end: &str) -> Result<Report, CommandError> {
         let names = || {
             if outcome.has_failed() {
-                call.session.console.note(&(self.render(call, outcome, width()) + end));
+                call.note(&(self.render(call, outcome, width()) + end));
             }
             let listed = outcome.objects.iter().filter(|object| object.changed || self.change.dry_run);
             listed.map(|object| object.name.clone()).collect()

@@ -1,7 +1,7 @@
 //! What a command gets from its caller.
 
-use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::Decoder;
 use serde::Serialize;
 
@@ -83,12 +83,29 @@ impl Call<'_> {
         preview: &str,
     ) -> Result<(), CommandError> {
         if self.decides(change) && !preview.is_empty() {
-            self.session.console.note(preview);
+            self.note(preview);
         }
         self.pass(change, effect, risk).map_err(|error| match error {
             CommandError::Usage(text) => CommandError::Usage(format!("{text}\n{preview}").trim_end().into()),
             error => error,
         })
+    }
+
+    /// Makes a change once it has passed. A user sees the `preview` of its dry run before the question. `send` takes
+    /// whether its request is a dry run.
+    pub async fn send_confirmed<T>(
+        &self,
+        change: &ChangeArgs,
+        effect: &str,
+        risk: Risk<'_>,
+        send: impl AsyncFn(bool) -> Result<T, AdminError>,
+        preview: impl FnOnce(&T) -> String,
+    ) -> Result<T, CommandError> {
+        if self.decides(change) {
+            self.note(&preview(&send(true).await?));
+        }
+        self.pass(change, effect, risk)?;
+        Ok(send(change.dry_run).await?)
     }
 
     /// Whether a user is present who has not confirmed the change yet. Such a user is shown what the change
@@ -124,12 +141,15 @@ impl Call<'_> {
         present(self.common.output, kind, body, table, names)
     }
 
+    /// Writes a line to standard error.
+    pub fn note(&self, line: &str) {
+        self.session.console.note(line);
+    }
+
     /// Warns the user if the response came from a node without a quorum.
     pub fn warn_if_stale(&self, client: &AdminClient) {
         if client.was_stale() {
-            self.session
-                .console
-                .note("No node has a quorum: the following is one node's last known state and may be stale.");
+            self.note("No node has a quorum: the following is one node's last known state and may be stale.");
         }
     }
 }

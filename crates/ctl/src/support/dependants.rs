@@ -49,7 +49,7 @@ pub(crate) fn confirm(
 /// after a failure.
 pub(crate) fn warn(call: &Call<'_>, change: &ChangeArgs, dependants: &DependantList) {
     if !call.decides(change) && !dependants.affects_none() {
-        call.session.console.note(render(dependants, width()).trim());
+        call.note(render(dependants, width()).trim());
     }
 }
 

@@ -32,7 +32,7 @@ impl PrepareArgs {
                 .to_owned(),
             Err(error) => format!("It is unknown whether the cluster enforces ACLs: {error}"),
         };
-        call.session.console.note(&warning);
+        call.note(&warning);
         NOT_ENFORCED
     }
 }

@@ -24,10 +24,10 @@ const MAX_PRINTED: usize = 20;
 pub fn print(call: &Call<'_>, warnings: impl IntoIterator<Item = String>) {
     let warnings = BTreeSet::from_iter(warnings);
     for warning in warnings.iter().take(MAX_PRINTED) {
-        call.session.console.note(&format!("Warning: {}", visible(warning)));
+        call.note(&format!("Warning: {}", visible(warning)));
     }
     if warnings.len() > MAX_PRINTED {
-        call.session.console.note(&format!("{} more warnings are omitted.", warnings.len() - MAX_PRINTED));
+        call.note(&format!("{} more warnings are omitted.", warnings.len() - MAX_PRINTED));
     }
 }
 

@@ -47,7 +47,7 @@ pub fn with_note(mut report: Report, note: Option<String>, call: &Call<'_>) -> R
             report.text.push('\n');
             hanging(&mut report.text, "", &note, width());
         }
-        Some(note) => call.session.console.note(&note),
+        Some(note) => call.note(&note),
         None => {}
     }
     report
@@ -58,7 +58,7 @@ pub fn check_names(call: &Call<'_>, shown: usize, total: u64) -> u8 {
     if call.common.output != Output::Name || shown as u64 >= total {
         return 0;
     }
-    call.session.console.note(&format!("Only {} of {} are shown.", grouped(shown as u64), grouped(total)));
+    call.note(&format!("Only {} of {} are shown.", grouped(shown as u64), grouped(total)));
     INCOMPLETE
 }
 

@@ -19,7 +19,7 @@ pub async fn fetch_optional(
     match client.fetch(&LIST_CLIENTS, [], query).await {
         Ok(list) => return Some(list),
         Err(AdminError::Refused { problem, .. }) if problem.code == UnknownTopic => {}
-        Err(error) => call.session.console.note(&format!("The activity of the clients is unknown: {error}")),
+        Err(error) => call.note(&format!("The activity of the clients is unknown: {error}")),
     }
     None
 }

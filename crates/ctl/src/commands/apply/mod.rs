@@ -123,9 +123,7 @@ impl ExportArgs {
             (cluster::read(&client, &sections).await?, Vec::new())
         };
         if !omitted.is_empty() {
-            call.session
-                .console
-                .note(&format!("Left out, because this key may not read them: {}.", omitted.join(", ")));
+            call.note(&format!("Left out, because this key may not read them: {}.", omitted.join(", ")));
         }
         state.cluster_id = cluster_id;
         call.warn_if_stale(&client);

@@ -97,7 +97,7 @@ impl AssessArgs {
             match (collect::collect(&address, security).await, addresses.peek()) {
                 (Err(failure @ (Failure::Unreachable(_) | Failure::Late(_))), Some(next)) => {
                     if self.output.is_for_people() {
-                        call.session.console.note(&format!("{address}: {failure}; trying {next}."));
+                        call.note(&format!("{address}: {failure}; trying {next}."));
                     }
                 }
                 (result, _) => return result.map_err(|failure| error(&address, &failure)),

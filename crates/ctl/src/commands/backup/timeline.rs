@@ -78,7 +78,7 @@ impl ResumeArgs {
 impl AbandonArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, name) = (call.client()?, &self.timeline);
-        call.session.console.note(ABANDON_WARNING);
+        call.note(ABANDON_WARNING);
         call.pass(&self.change, &format!("abandon timeline {name}"), Risk::Destructive)?;
         let response = client.send(&ABANDON_TIMELINE, [name], &request(&self.change)).await?;
         let text = match (response.changed, self.change.dry_run) {

@@ -121,7 +121,7 @@ async fn check(call: &Call<'_>, in_use: &InUse) -> Result<(), CommandError> {
         Err(error @ AdminError::Unauthorized { .. }) => return Err(error.into()),
         Err(error) => {
             let warning = format!("Warning: the cluster has not confirmed the login: {error}");
-            call.session.console.note(&visible(&warning));
+            call.note(&visible(&warning));
         }
     }
     Ok(())
@@ -157,7 +157,7 @@ pub(super) async fn end_login(
             let text = format!(
                 "The token is deleted here, but not revoked: {error}; end the session at the provider"
             );
-            call.session.console.note(&visible(&text));
+            call.note(&visible(&text));
             report.exit_code = INCOMPLETE;
         }
     }

@@ -6,9 +6,10 @@ use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
-use super::offsets::{DRY_RUN_NOTE, names, new_offsets};
+use super::offsets::{names, new_offsets};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::DRY_RUN;
 use crate::support::{INCOMPLETE, completion, undo};
 
 /// The arguments of `group copy-offsets`.
@@ -39,21 +40,16 @@ impl CopyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let effect = format!("copy the offsets of group {} to group {}", self.source, self.target);
-        let mut request = CopyOffsetsRequest {
-            source: self.source,
-            topics: (!self.topics.is_empty()).then_some(self.topics),
-            dry_run: true,
-            reason: self.change.reason.clone(),
+        let topics = (!self.topics.is_empty()).then_some(self.topics);
+        let send = async |dry_run| {
+            let (source, reason) = (self.source.clone(), self.change.reason.clone());
+            let request = CopyOffsetsRequest { source, topics: topics.clone(), dry_run, reason };
+            client.send(&COPY_OFFSETS, [&self.target], &request).await
         };
-        if call.decides(&self.change) {
-            let plan = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
-            call.session.console.note(&describe(&plan, true, width()));
-        }
-        call.pass(&self.change, &effect, Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let copied = client.send(&COPY_OFFSETS, [&self.target], &request).await?;
-        let note = if request.dry_run { DRY_RUN_NOTE } else { "" };
-        let text = |width| describe(&copied, request.dry_run, width) + note;
+        let preview = |plan: &OffsetsReport| describe(plan, true, width());
+        let copied = call.send_confirmed(&self.change, &effect, Risk::Destructive, send, preview).await?;
+        let note = if self.change.dry_run { DRY_RUN } else { "" };
+        let text = |width| describe(&copied, self.change.dry_run, width) + note;
         let report = call.report("OffsetsCopied", &copied, text, || names(&copied))?;
         let exit_code = if copied.repeated > Some(0) { INCOMPLETE } else { 0 };
         Ok(undo::with_hint(report.with_exit_code(exit_code), call, &client))

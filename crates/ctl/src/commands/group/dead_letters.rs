@@ -16,11 +16,11 @@ use chronik_util::units::count;
 use clap::Args;
 use serde::Serialize;
 
-use super::offsets::DRY_RUN_NOTE;
 use super::selection::{SelectionArgs, discarded_records};
 use crate::support::INCOMPLETE;
 use crate::support::call::Call;
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::DRY_RUN;
 use crate::support::table::listed;
 use crate::support::time;
 
@@ -81,14 +81,11 @@ pub(super) async fn redeliver(
     let (client, group) = (&call.client()?, &selection.group);
     let topic = dead_letter_topic(client, group).await?;
     let pass = |dry_run| Pass { client, selection, letters, change, topic: &topic, dry_run }.run();
-    if call.decides(change) {
-        call.session.console.note(&describe(&pass(true).await?, true, width()));
-    }
-    let since = time::phrase("since", selection.since);
-    call.pass(change, &format!("send dead letters{since} back to group {group}"), Risk::Destructive)?;
+    let effect = format!("send dead letters{} back to group {group}", time::phrase("since", selection.since));
+    let preview = |plan: &Summary| describe(plan, true, width());
+    let summary = call.send_confirmed(change, &effect, Risk::Destructive, pass, preview).await?;
     let dry_run = change.dry_run;
-    let summary = pass(dry_run).await?;
-    let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN_NOTE } else { "" };
+    let text = |width| describe(&summary, dry_run, width) + if dry_run { DRY_RUN } else { "" };
     let report = call.report("DeadLettersRedelivered", &summary, text, || vec![group.clone()])?;
     Ok(report.with_exit_code(if summary.is_complete() { 0 } else { INCOMPLETE }))
 }

@@ -6,9 +6,9 @@ use chronik_util::screen::{hanging, width};
 use chronik_util::units::count;
 use clap::Args;
 
-use super::offsets::DRY_RUN_NOTE;
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::preview::DRY_RUN;
 use crate::support::table::{known, number, quantity, render, text};
 use crate::support::{completion, undo};
 
@@ -36,16 +36,17 @@ impl DeleteOffsetsArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let effect = format!("delete the offsets of group {} in topic {}", self.group, self.topic);
-        let reason = self.change.reason.clone();
-        let mut request = DeleteOffsetsRequest { topic: self.topic, dry_run: true, reason };
-        if call.decides(&self.change) {
-            let plan = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;
-            call.session.console.note(&describe(&plan, width()));
-        }
-        call.pass(&self.change, &effect, Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let deleted = client.send(&DELETE_OFFSETS, [&self.group], &request).await?;
-        let note = if deleted.dry_run { DRY_RUN_NOTE } else { "" };
+        let send = async |dry_run| {
+            let request = DeleteOffsetsRequest {
+                topic: self.topic.clone(),
+                dry_run,
+                reason: self.change.reason.clone(),
+            };
+            client.send(&DELETE_OFFSETS, [&self.group], &request).await
+        };
+        let preview = |plan: &DeletedOffsets| describe(plan, width());
+        let deleted = call.send_confirmed(&self.change, &effect, Risk::Destructive, send, preview).await?;
+        let note = if deleted.dry_run { DRY_RUN } else { "" };
         let names = || deleted.offsets.iter().map(|offset| name(&deleted, offset)).collect();
         let table = |width| describe(&deleted, width) + note;
         let report = call.report("OffsetsDeleted", &deleted, table, names)?;

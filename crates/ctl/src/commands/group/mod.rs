@@ -158,7 +158,7 @@ impl ListArgs {
         call.warn_if_stale(&client);
         let names = || {
             if !groups.missing_nodes.is_empty() {
-                call.session.console.note(missing(&groups.missing_nodes, MISSING_GROUPS, None).trim());
+                call.note(missing(&groups.missing_nodes, MISSING_GROUPS, None).trim());
             }
             groups.groups.iter().map(|group| group.group.clone()).collect()
         };
@@ -227,7 +227,7 @@ impl DeleteArgs {
             let plan = client
                 .send(&DELETE_GROUP, [group], &DeleteGroupRequest { dry_run: true, reason: None })
                 .await?;
-            call.session.console.note(&chronik_util::screen::visible(&plan.message));
+            call.note(&chronik_util::screen::visible(&plan.message));
         }
         let effect = format!("delete group {group} and its offsets");
         call.pass(&self.change, &effect, Risk::Destructive)?;

@@ -6,9 +6,8 @@ use chronik_util::screen::{line, paragraph};
 use chronik_util::units::count;
 
 use crate::support::call::Call;
+use crate::support::preview::DRY_RUN;
 use crate::support::table::{known, number, quantity, render, text};
-
-pub(super) const DRY_RUN_NOTE: &str = "\nNothing was changed: this was a dry run.\n";
 
 /// Renders the result of resetting offsets.
 pub(crate) fn offsets_report(
@@ -17,7 +16,7 @@ pub(crate) fn offsets_report(
     set: &OffsetsReport,
     dry_run: bool,
 ) -> Result<Report, CommandError> {
-    let note = if dry_run { DRY_RUN_NOTE } else { "" };
+    let note = if dry_run { DRY_RUN } else { "" };
     call.report(kind, set, |width| new_offsets(set, dry_run, width) + note, || names(set))
 }
 

@@ -49,24 +49,20 @@ impl RedeliverArgs {
 
     async fn redeliver(&self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, group) = (call.client()?, &self.selection.group);
-        let reason = self.change.reason.clone();
-        let mut request = RedeliverRequest { filter: self.selection.filter(), dry_run: true, reason };
-        if call.decides(&self.change) {
-            let plan = client.send(&REDELIVER, [group], &request).await?;
-            call.session.console.note(&table(&plan, true, width()));
-        }
-        call.pass(
-            &self.change,
-            &format!(
-                "deliver discarded records{} to group {group} again",
-                time::phrase("since", self.selection.since)
-            ),
-            Risk::Destructive,
-        )?;
-        request.dry_run = self.change.dry_run;
-        let redelivery = client.send(&REDELIVER, [group], &request).await?;
-        let note = if request.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
-        let text = |width| table(&redelivery, request.dry_run, width) + note;
+        let send = async |dry_run| {
+            let request = RedeliverRequest {
+                filter: self.selection.filter(),
+                dry_run,
+                reason: self.change.reason.clone(),
+            };
+            client.send(&REDELIVER, [group], &request).await
+        };
+        let since = time::phrase("since", self.selection.since);
+        let effect = format!("deliver discarded records{since} to group {group} again");
+        let preview = |plan: &RedeliveryResult| table(plan, true, width());
+        let redelivery = call.send_confirmed(&self.change, &effect, Risk::Destructive, send, preview).await?;
+        let note = if self.change.dry_run { "Nothing was changed: this was a dry run.\n" } else { "" };
+        let text = |width| table(&redelivery, self.change.dry_run, width) + note;
         let names = || redelivery.partitions.iter().filter(|p| p.records > 0).map(name).collect();
         let mut report = call.report("Redelivery", &redelivery, text, names)?;
         if redelivery.unlisted > 0

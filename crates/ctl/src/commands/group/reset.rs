@@ -1,6 +1,8 @@
 //! `group reset-offsets`: sets the committed offsets of a group.
 
-use chronik_admin_types::v1::{RESET_LIVE_OFFSETS, RESET_OFFSETS, ResetOffsetsRequest, ResetTo};
+use chronik_admin_types::v1::{
+    OffsetsReport, RESET_LIVE_OFFSETS, RESET_OFFSETS, ResetOffsetsRequest, ResetTo,
+};
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::width;
 use clap::Args;
@@ -101,39 +103,31 @@ impl ResetArgs {
             return Err(CommandError::Usage("--partition needs exactly one --topic".into()));
         }
         let client = call.client()?;
-        let mut request = ResetOffsetsRequest {
-            topics: (!self.topics.is_empty()).then(|| self.topics.clone()),
-            partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
-            to,
-            dry_run: true,
-            reason: self.change.reason.clone(),
-        };
-        let send = async |group: &str, request: &ResetOffsetsRequest| {
-            if self.live {
-                client.send(&RESET_LIVE_OFFSETS, [group], request).await
-            } else {
-                client.send(&RESET_OFFSETS, [group], request).await
-            }
+        let endpoint = if self.live { &RESET_LIVE_OFFSETS } else { &RESET_OFFSETS };
+        let send = async |group: &str, dry_run| {
+            let request = ResetOffsetsRequest {
+                topics: (!self.topics.is_empty()).then(|| self.topics.clone()),
+                partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
+                to,
+                dry_run,
+                reason: self.change.reason.clone(),
+            };
+            client.send(endpoint, [group], &request).await
         };
         let instant = time::phrase("to", self.to.to_time);
         let Some(group) = &self.group else {
-            let send = async |group: &str, dry_run| {
-                Ok(summary(&send(group, &ResetOffsetsRequest { dry_run, ..request.clone() }).await?.changes))
-            };
+            let send = async |group: &str, dry_run| Ok(summary(&send(group, dry_run).await?.changes));
             let Self { matching, change, .. } = &self;
             let verb = format!("set{instant} the offsets of");
             let bulk =
                 BulkChange { objects: Objects::Groups(matching), verb: &verb, is_final: false, change };
             return Ok(with_instant(bulk.run(call, &client, send).await?, self.to.to_time, change, call));
         };
-        if call.decides(&self.change) {
-            let plan = send(group, &request).await?;
-            call.session.console.note(&new_offsets(&plan, true, width()));
-        }
-        call.pass(&self.change, &format!("set the offsets of group {group}{instant}"), Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let reset = send(group, &request).await?;
-        let report = offsets_report(call, "OffsetsReset", &reset, request.dry_run)?;
+        let effect = format!("set the offsets of group {group}{instant}");
+        let send = async |dry_run| send(group, dry_run).await;
+        let preview = |plan: &OffsetsReport| new_offsets(plan, true, width());
+        let reset = call.send_confirmed(&self.change, &effect, Risk::Destructive, send, preview).await?;
+        let report = offsets_report(call, "OffsetsReset", &reset, self.change.dry_run)?;
         let report = with_instant(report, self.to.to_time, &self.change, call);
         Ok(undo::with_hint(report, call, &client))
     }

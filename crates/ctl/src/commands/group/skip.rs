@@ -55,7 +55,7 @@ impl SkipArgs {
         };
         if call.decides(&self.change) {
             let plan = client.send(&SKIP_RECORDS, [&self.group], &request).await?;
-            call.session.console.note(&new_offsets(&plan, true, width()));
+            call.note(&new_offsets(&plan, true, width()));
             // The user confirms these records, and not those that are next or redelivered by then.
             request.ranges = plan.ranges;
             if let Some(change) = plan.changes.into_iter().next() {

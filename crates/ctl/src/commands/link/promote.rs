@@ -65,7 +65,7 @@ impl PromoteArgs {
             if !is_ready(&plan, &request) {
                 return report(call, &plan, &request);
             }
-            call.session.console.note(&render(&plan, &request, width()));
+            call.note(&render(&plan, &request, width()));
         }
         call.pass(&self.change, &format!("permanently stop copying {named}"), Risk::Destructive)?;
         request.dry_run = self.change.dry_run;

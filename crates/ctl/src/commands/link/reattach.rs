@@ -40,7 +40,7 @@ impl ReattachArgs {
         let mut request = ReattachRequest { topics: self.topics, all: self.all, dry_run: true, reason };
         if call.decides(&self.change) {
             let plan = client.send(&REATTACH, [&self.name], &request).await?;
-            call.session.console.note(&render(&plan, width()));
+            call.note(&render(&plan, width()));
             // The confirmation does not cover a topic that is promoted after the preview.
             (request.topics, request.all) = (names(&plan), false);
         }

@@ -110,7 +110,7 @@ impl CanStopArgs {
                 Err(error) => return Err(error.into()),
             };
             if *last_reported != waits_for {
-                call.session.console.note(text.trim_end());
+                call.note(text.trim_end());
                 *last_reported = waits_for;
             }
             sleep(POLL).await;

@@ -268,7 +268,7 @@ impl CreateArgs {
         };
         let created = client.send(&CREATE_TOPIC, [], &request).await?;
         if request.replication_factor == Some(2) {
-            call.session.console.note(
+            call.note(
                 "warning: unlike in Kafka, a partition with two replicas stops if either fails. Use three.",
             );
         }
@@ -333,16 +333,15 @@ impl DeleteArgs {
             return matching::delete(call, &self.change, &self.matching, self.permanent).await;
         };
         let client = call.client()?;
-        let (for_good, reason) = (self.permanent, self.change.reason.clone());
-        let mut request = DeleteTopicRequest { dry_run: true, for_good, reason };
-        if call.decides(&self.change) {
-            let plan = client.send(&DELETE_TOPIC, [topic], &request).await?;
-            call.session.console.note(&effect::render_effect(&plan, width()));
-        }
+        let send = async |dry_run| {
+            let request =
+                DeleteTopicRequest { dry_run, for_good: self.permanent, reason: self.change.reason.clone() };
+            client.send(&DELETE_TOPIC, [topic], &request).await
+        };
         let what = format!("delete topic {topic} and all its records");
-        call.pass(&self.change, &what, Risk::Final(topic))?;
-        request.dry_run = self.change.dry_run;
-        done(call, "TopicDeleted", &client.send(&DELETE_TOPIC, [topic], &request).await?)
+        let preview = |plan: &TopicAnswer| effect::render_effect(plan, width());
+        let deleted = call.send_confirmed(&self.change, &what, Risk::Final(topic), send, preview).await?;
+        done(call, "TopicDeleted", &deleted)
     }
 }
 

@@ -41,12 +41,10 @@ impl PurgeArgs {
         let erase = |dry_run| {
             retried(move || async move { client.send(&ERASE_TOPIC, [topic], &request(dry_run)).await })
         };
-        if call.decides(&self.change) {
-            console.note(&describe(&erase(true).await?, width()));
-        }
-        let effect = format!("erase the deleted topic {} permanently", self.topic);
-        call.pass(&self.change, &effect, Risk::Final(&self.topic))?;
-        let mut erasures = erase(self.change.dry_run).await?;
+        let effect = format!("erase the deleted topic {topic} permanently");
+        let preview = |plan: &TopicErasures| describe(plan, width());
+        let mut erasures =
+            call.send_confirmed(&self.change, &effect, Risk::Final(topic), erase, preview).await?;
         let mut stopped = None;
         if !self.change.dry_run {
             let poll = async || {

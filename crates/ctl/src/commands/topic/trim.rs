@@ -46,22 +46,20 @@ pub struct TrimArgs {
 impl TrimArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
-        let mut request = TrimTopicRequest {
-            partitions: (!self.partitions.is_empty()).then_some(self.partitions),
-            before_offset: self.before_offset,
-            before_timestamp_ms: self.before_time,
-            dry_run: true,
-            reason: self.change.reason.clone(),
+        let send = async |dry_run| {
+            let request = TrimTopicRequest {
+                partitions: (!self.partitions.is_empty()).then(|| self.partitions.clone()),
+                before_offset: self.before_offset,
+                before_timestamp_ms: self.before_time,
+                dry_run,
+                reason: self.change.reason.clone(),
+            };
+            client.send(&TRIM_TOPIC, [&self.topic], &request).await
         };
-        if call.decides(&self.change) {
-            let plan = client.send(&TRIM_TOPIC, [&self.topic], &request).await?;
-            call.session.console.note(&describe(&plan, width()));
-        }
         let what =
             format!("delete records of topic {}{}", self.topic, time::phrase("before", self.before_time));
-        call.pass(&self.change, &what, Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let trimmed = client.send(&TRIM_TOPIC, [&self.topic], &request).await?;
+        let preview = |plan: &TrimTopicAnswer| describe(plan, width());
+        let trimmed = call.send_confirmed(&self.change, &what, Risk::Destructive, send, preview).await?;
         let table = |width| {
             let mut out = describe(&trimmed, width);
             if trimmed.records > 0 && trimmed.can_undelete && !trimmed.dry_run {

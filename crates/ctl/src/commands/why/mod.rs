@@ -74,12 +74,12 @@ impl WhyArgs {
         let object = self.object.join(" ");
         let timeline = client.fetch(&TIMELINE, [&object], &period.query()).await?;
         if timeline.unavailable {
-            call.session.console.note(truncation::HISTORY_UNAVAILABLE);
+            call.note(truncation::HISTORY_UNAVAILABLE);
         }
         let named = Object::from(object.as_str());
         let group = match &named {
             Object::Group(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
-                call.session.console.note(&format!("The current state of the group is unknown: {cause}"));
+                call.note(&format!("The current state of the group is unknown: {cause}"));
                 None
             }),
             // A name without a kind may be a group's.
