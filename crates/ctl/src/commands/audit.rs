@@ -66,25 +66,21 @@ const TABLE: [Column; 9] = [
 ];
 
 fn table(log: &AuditPage, width: Option<u16>) -> String {
-    let rows: Vec<_> = log
-        .entries
-        .iter()
-        .map(|AuditRecord { entry, .. }| {
-            vec![
-                known(Some(&entry.id).filter(|id| !id.is_empty()), Clone::clone),
-                time::moment(entry.at_ms),
-                entry.by().unwrap_or_default().to_owned(),
-                entry.host.clone(),
-                action(entry),
-                changed(entry),
-                entry.reason.clone(),
-                known(entry.operation_id, |id| id.to_string()),
-                entry.node_id.to_string(),
-            ]
-        })
-        .collect();
+    let rows = log.entries.iter().map(|AuditRecord { entry, .. }| {
+        vec![
+            known(Some(&entry.id).filter(|id| !id.is_empty()), Clone::clone),
+            time::moment(entry.at_ms),
+            entry.by().unwrap_or_default().to_owned(),
+            entry.host.clone(),
+            action(entry),
+            changed(entry),
+            entry.reason.clone(),
+            known(entry.operation_id, |id| id.to_string()),
+            entry.node_id.to_string(),
+        ]
+    });
     let without = "the cluster's history is unavailable, so the requests that they received are missing";
-    render(&TABLE, &rows, width) + &missing(&log.missing_nodes, without, width)
+    render(&TABLE, rows, width) + &missing(&log.missing_nodes, without, width)
 }
 
 /// Returns the action, with its outcome if the change was not made.

@@ -134,14 +134,8 @@ impl ClientCommand {
         };
         let names = || list.connections.iter().map(|it| it.address.clone()).collect();
         let table = |width| table(&list, width) + &traffic.render(width) + &recent(width).unwrap_or_default();
-        Ok(call
-            .report(
-                "ClientConnections",
-                &Listing { connections: &list, vitals: vitals.as_ref() },
-                table,
-                names,
-            )?
-            .with_exit_code(exit_code))
+        let listing = Listing { connections: &list, vitals: vitals.as_ref() };
+        Ok(call.report("ClientConnections", &listing, table, names)?.with_exit_code(exit_code))
     }
 }
 
@@ -186,10 +180,12 @@ fn table(list: &ConnectionList, width: Option<u16>) -> String {
             bytes(connection.bytes_out),
         ]
     };
-    let rows: Vec<_> = list.connections.iter().map(row).collect();
-    let table =
-        if rows.is_empty() { "No matching connections.\n".to_owned() } else { render(&TABLE, &rows, width) };
-    let more = match rows.len() as u64 {
+    let rows = list.connections.iter().map(row);
+    let table = match &*list.connections {
+        [] => "No matching connections.\n".to_owned(),
+        _ => render(&TABLE, rows, width),
+    };
+    let more = match list.connections.len() as u64 {
         shown if shown >= list.total => String::new(),
         shown => format!(
             "\n{} of {} are shown; use a filter or a higher --limit.\n",

@@ -225,20 +225,17 @@ const TABLE: [Column; 3] = [text("NAME", 0), prose("VALUE", 0), prose("ORIGIN", 
 
 fn table(entries: &[ConfigEntry], origins: bool, width: Option<u16>) -> String {
     let columns = if origins { &TABLE[..] } else { &TABLE[..2] };
-    let rows: Vec<_> = entries
-        .iter()
-        .map(|entry| {
-            let value = if entry.secret {
-                "(secret)".to_owned()
-            } else {
-                known(entry.value.as_ref(), ToString::to_string)
-            };
-            let mut row = vec![entry.name.clone(), value, entry.origin.clone()];
-            row.truncate(columns.len());
-            row
-        })
-        .collect();
-    render(columns, &rows, width)
+    let rows = entries.iter().map(|entry| {
+        let value = if entry.secret {
+            "(secret)".to_owned()
+        } else {
+            known(entry.value.as_ref(), ToString::to_string)
+        };
+        let mut row = vec![entry.name.clone(), value, entry.origin.clone()];
+        row.truncate(columns.len());
+        row
+    });
+    render(columns, rows, width)
 }
 
 #[cfg(test)]

@@ -188,16 +188,12 @@ const TABLE: [Column; 6] = [
 ];
 
 fn table(events: &EventPage, width: Option<u16>) -> String {
-    let rows: Vec<_> = events
-        .events
-        .iter()
-        .map(|event| {
-            let Event { id, at_ms, object, message, by, .. } = event;
-            let by = by.clone().unwrap_or_default();
-            vec![time::moment(*at_ms), kind_of(event), message.clone(), by, object.to_string(), id.clone()]
-        })
-        .collect();
-    render(&TABLE, &rows, width)
+    let rows = events.events.iter().map(|event| {
+        let Event { id, at_ms, object, message, by, .. } = event;
+        let by = by.clone().unwrap_or_default();
+        vec![time::moment(*at_ms), kind_of(event), message.clone(), by, object.to_string(), id.clone()]
+    });
+    render(&TABLE, rows, width)
 }
 
 #[cfg(test)]

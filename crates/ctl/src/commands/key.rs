@@ -353,30 +353,27 @@ fn table(keys: &[KeyInfo], uses: &LastUses, sort: Sort, width: Option<u16>) -> S
     if has_principal {
         columns.insert(3, text("PRINCIPAL", 0));
     }
-    let rows: Vec<_> = keys
-        .iter()
-        .map(|key @ KeyInfo { allow, expires_at_ms, .. }| {
-            let mut row = vec![
-                key.id.clone(),
-                word(key.role),
-                key.name.clone(),
-                match key.role {
-                    Role::Admin => "all".into(),
-                    _ if allow.is_empty() => "-".into(),
-                    _ => rights(allow),
-                },
-                known(key.created_at_ms, time::moment),
-                known(key.created_by.as_ref(), ToString::to_string),
-                uses.cell(&key.id, ANY_USE),
-                expires_at_ms.map_or_else(|| "never".into(), expiry),
-            ];
-            if has_principal {
-                row.insert(3, known(key.principal.as_ref(), Clone::clone));
-            }
-            row
-        })
-        .collect();
-    render(&columns, &rows, width) + &uses.caveat(width)
+    let rows = keys.iter().map(|key @ KeyInfo { allow, expires_at_ms, .. }| {
+        let mut row = vec![
+            key.id.clone(),
+            word(key.role),
+            key.name.clone(),
+            match key.role {
+                Role::Admin => "all".into(),
+                _ if allow.is_empty() => "-".into(),
+                _ => rights(allow),
+            },
+            known(key.created_at_ms, time::moment),
+            known(key.created_by.as_ref(), ToString::to_string),
+            uses.cell(&key.id, ANY_USE),
+            expires_at_ms.map_or_else(|| "never".into(), expiry),
+        ];
+        if has_principal {
+            row.insert(3, known(key.principal.as_ref(), Clone::clone));
+        }
+        row
+    });
+    render(&columns, rows, width) + &uses.caveat(width)
 }
 
 #[cfg(test)]

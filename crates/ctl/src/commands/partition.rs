@@ -308,28 +308,25 @@ pub(crate) fn list(partitions: &[PartitionView], sort: Option<Sort>, width: Opti
         number("END", 5),
         number("EPOCH", 6),
     ];
-    let rows: Vec<_> = partitions
-        .iter()
-        .map(|p| {
-            // A dead replica of an idle partition lacks nothing, but it has not caught up.
-            let is_shown = |lag: &u64| *lag > 0 || p.replicas.iter().all(|node| p.isr.contains(node));
-            vec![
-                format!("{}-{}", p.topic, p.partition),
-                p.state.in_words().to_owned(),
-                known(p.leader, |id| id.to_string()),
-                ids(&p.replicas),
-                ids(&p.isr),
-                known(p.max_lag_bytes.filter(is_shown), bytes),
-                known(p.max_lag_ms.filter(is_shown), |ms| duration(ms / 1000)),
-                known(p.bytes, bytes),
-                known(p.bytes_per_second, |rate| bytes(whole(rate))),
-                known(p.log_start_offset, |offset| offset.to_string()),
-                known(p.high_watermark, |offset| offset.to_string()),
-                known(p.leader_epoch, |epoch| epoch.to_string()),
-            ]
-        })
-        .collect();
-    render(&columns, &rows, width)
+    let rows = partitions.iter().map(|p| {
+        // A dead replica of an idle partition lacks nothing, but it has not caught up.
+        let is_shown = |lag: &u64| *lag > 0 || p.replicas.iter().all(|node| p.isr.contains(node));
+        vec![
+            format!("{}-{}", p.topic, p.partition),
+            p.state.in_words().to_owned(),
+            known(p.leader, |id| id.to_string()),
+            ids(&p.replicas),
+            ids(&p.isr),
+            known(p.max_lag_bytes.filter(is_shown), bytes),
+            known(p.max_lag_ms.filter(is_shown), |ms| duration(ms / 1000)),
+            known(p.bytes, bytes),
+            known(p.bytes_per_second, |rate| bytes(whole(rate))),
+            known(p.log_start_offset, |offset| offset.to_string()),
+            known(p.high_watermark, |offset| offset.to_string()),
+            known(p.leader_epoch, |epoch| epoch.to_string()),
+        ]
+    });
+    render(&columns, rows, width)
 }
 
 fn describe(p: &PartitionView, down: &[i32], width: Option<u16>) -> String {

@@ -253,16 +253,10 @@ const TABLE: [Column; 3] = [text("FOR", 0), text("LIMIT", 0), number("ON EACH NO
 
 fn table(quotas: &Quotas, width: Option<u16>) -> String {
     let limits = quotas.quotas.iter().flat_map(|quota| quota.limits.iter().map(move |limit| (quota, limit)));
-    let rows: Vec<_> = limits
-        .map(|(quota, (name, limit))| {
-            vec![
-                quota_entity_text(&quota.entity),
-                name.clone(),
-                chronik_tui::texts::quota_limit(name, *limit),
-            ]
-        })
-        .collect();
-    render(&TABLE, &rows, width)
+    let rows = limits.map(|(quota, (name, limit))| {
+        vec![quota_entity_text(&quota.entity), name.clone(), chronik_tui::texts::quota_limit(name, *limit)]
+    });
+    render(&TABLE, rows, width)
 }
 
 #[cfg(test)]

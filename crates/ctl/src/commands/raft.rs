@@ -148,24 +148,20 @@ fn lag(trails_by: Option<u64>, is_down: bool) -> String {
 }
 
 fn list(groups: &RaftGroups, down: &[i32], width: Option<u16>) -> String {
-    let rows: Vec<_> = groups
-        .groups
-        .iter()
-        .map(|group| {
-            vec![
-                group.name.clone(),
-                group.leader.to_string(),
-                group.term.to_string(),
-                lag(worst(group), group.followers.iter().any(|f| down.contains(&f.node_id))),
-                group.last_index.to_string(),
-                known(group.committed_index, |index| index.to_string()),
-                group.applied_index.to_string(),
-                known(group.snapshot_age_ms, |ms| duration(ms / 1000)),
-            ]
-        })
-        .collect();
+    let rows = groups.groups.iter().map(|group| {
+        vec![
+            group.name.clone(),
+            group.leader.to_string(),
+            group.term.to_string(),
+            lag(worst(group), group.followers.iter().any(|f| down.contains(&f.node_id))),
+            group.last_index.to_string(),
+            known(group.committed_index, |index| index.to_string()),
+            group.applied_index.to_string(),
+            known(group.snapshot_age_ms, |ms| duration(ms / 1000)),
+        ]
+    });
     let unknown = groups.unknown_groups.len() as u64;
-    render(&LIST, &rows, width)
+    render(&LIST, rows, width)
         + &more(groups.groups.len(), groups.total)
         + &missing_or_unreported(
             &groups.missing_nodes,
@@ -215,7 +211,7 @@ pub(crate) fn followers(group: &RaftView, down: &[i32], width: Option<u16>) -> S
             known(f.acked_ms, ago),
         ]
     };
-    render(&FOLLOWERS, &group.followers.iter().map(row).collect::<Vec<_>>(), width)
+    render(&FOLLOWERS, group.followers.iter().map(row), width)
 }
 
 #[cfg(test)]

@@ -176,7 +176,7 @@ fn table(partitions: &[PartitionRecovery], width: Option<u16>) -> String {
             ids(&p.to),
         ]
     };
-    render(&TABLE, &partitions.iter().map(row).collect::<Vec<_>>(), width)
+    render(&TABLE, partitions.iter().map(row), width)
 }
 
 fn say_what_is_lost(

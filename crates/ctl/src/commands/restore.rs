@@ -189,20 +189,16 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
         return format!("The standby {verb} all topics, even if they are open here.\n");
     }
     let number = |records: i64| grouped(records.unsigned_abs());
-    let rows: Vec<_> = restored
-        .topics
-        .iter()
-        .map(|topic| {
-            vec![
-                topic.topic.clone(),
-                topic.partitions.to_string(),
-                number(topic.records),
-                number(topic.missing),
-                topic.obstacle.clone().unwrap_or_default(),
-            ]
-        })
-        .collect();
-    let mut out = render(&TOPICS, &rows, width);
+    let rows = restored.topics.iter().map(|topic| {
+        vec![
+            topic.topic.clone(),
+            topic.partitions.to_string(),
+            number(topic.records),
+            number(topic.missing),
+            topic.obstacle.clone().unwrap_or_default(),
+        ]
+    });
+    let mut out = render(&TOPICS, rows, width);
     out.push('\n');
     if restored.topics.iter().all(|topic| topic.obstacle.is_some()) {
         line(&mut out, format_args!("No topic is restored."));

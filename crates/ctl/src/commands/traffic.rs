@@ -124,7 +124,7 @@ fn table(flows: &[TrafficFlow], columns: &[Column], width: Option<u16>) -> Strin
         let rate = format!("{}/s", bytes(flow.bytes_per_second));
         [from, to, path.kind.name().into(), rate, bytes(flow.bytes), topic, client][..columns.len()].to_vec()
     };
-    render(columns, &flows.iter().map(row).collect::<Vec<_>>(), width)
+    render(columns, flows.iter().map(row), width)
 }
 
 fn flows(traffic: &RackTraffic, width: Option<u16>) -> String {

@@ -294,7 +294,7 @@ fn rows(transactions: &[TransactionView], now_ms: i64, width: Option<u16>) -> St
             },
         ]
     };
-    render(&COLUMNS, &transactions.iter().map(row).collect::<Vec<_>>(), width)
+    render(&COLUMNS, transactions.iter().map(row), width)
 }
 
 #[cfg(test)]

@@ -109,14 +109,11 @@ fn describe(response: &UndoResult, width: Option<u16>) -> String {
     let change = format!("{} at {} UTC", response.action, time::moment(response.at_ms));
     let mut out = facts(&[("Change", change), ("Object", response.object.to_string())]);
     let cell = |value: &Option<String>| known(value.clone(), |value| value);
-    let rows: Vec<_> = response
-        .changes
-        .iter()
-        .map(|value| vec![value.name.clone(), cell(&value.old), cell(&value.new)])
-        .collect();
-    if !rows.is_empty() {
+    let rows =
+        response.changes.iter().map(|value| vec![value.name.clone(), cell(&value.old), cell(&value.new)]);
+    if !response.changes.is_empty() {
         out.push('\n');
-        out += &render(&TABLE, &rows, width);
+        out += &render(&TABLE, rows, width);
     }
     if response.dry_run && effect::starts_compaction(&response.changes) {
         out += effect::COMPACTION;

@@ -361,7 +361,7 @@ fn table(users: &[UserView], uses: &LastUses, width: Option<u16>) -> String {
             uses.cell(&user.name, ANY_USE),
         ]
     };
-    render(&TABLE, &users.iter().map(row).collect::<Vec<_>>(), width) + &uses.caveat(width)
+    render(&TABLE, users.iter().map(row), width) + &uses.caveat(width)
 }
 
 #[cfg(test)]

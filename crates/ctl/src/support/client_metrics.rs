@@ -64,7 +64,7 @@ fn table(kind: &str, figures: &[Figure], connections: &[ConnectionInfo], width: 
     let mut columns = vec![prose("CLIENT ID", 0), text("ADDRESS", 2)];
     columns.extend(figures.iter().map(|(_, column, _)| *column));
     columns.push(number("REPORTED", 4));
-    format!("\nAs the {kind} report:\n{}", render(&columns, &rows, width))
+    format!("\nAs the {kind} report:\n{}", render(&columns, rows, width))
 }
 
 #[cfg(test)]

@@ -71,7 +71,7 @@ fn losses(effect: &Effect, width: Option<u16>) -> String {
     }
     let rows =
         effect.groups.iter().take(SHOWN).map(|loss| vec![loss.group.clone(), loss.records.to_string()]);
-    let table = render(&[text("GROUP", 0), quantity("UNREAD", 0)], &rows.collect::<Vec<_>>(), width);
+    let table = render(&[text("GROUP", 0), quantity("UNREAD", 0)], rows, width);
     let others = others(effect.groups.len(), "");
     format!("\nConsumer groups that lose unread records:\n{table}{others}")
 }
@@ -128,7 +128,7 @@ fn client_table(clients: &[TopicClient], width: Option<u16>) -> String {
             known(client.read_age_ms, ago),
         ]
     };
-    render(&CLIENTS, &clients.iter().map(row).collect::<Vec<_>>(), width)
+    render(&CLIENTS, clients.iter().map(row), width)
 }
 
 /// Renders an age in whole minutes, because what the nodes report is some seconds old.

@@ -101,10 +101,6 @@ pub(crate) fn validated(
     let mut text = String::new();
     hanging(&mut text, "", &format!("This would {what}."), width());
     let table = |_| text + DRY_RUN;
-    call.report(
-        "DryRun",
-        &WithDependants { result: &Validated { change: what, dry_run: true }, dependants },
-        table,
-        Vec::new,
-    )
+    let body = WithDependants { result: &Validated { change: what, dry_run: true }, dependants };
+    call.report("DryRun", &body, table, Vec::new)
 }

@@ -100,8 +100,8 @@ pub(crate) fn tables(group: &GroupInfo, share: &ShareDetail, now_ms: i64, width:
     };
     let mut worst_first: Vec<_> = group.partitions.iter().collect();
     worst_first.sort_by_key(|partition| Reverse(partition.lag));
-    let rows: Vec<_> = worst_first.into_iter().map(row).collect();
-    render(&PARTITIONS, &rows, width) + &in_flight_table(group, share, width)
+    let rows = worst_first.into_iter().map(row);
+    render(&PARTITIONS, rows, width) + &in_flight_table(group, share, width)
 }
 
 fn window(partition: &SharePartition) -> &'static str {
@@ -128,11 +128,11 @@ fn in_flight_table(group: &GroupInfo, share: &ShareDetail, width: Option<u16>) -
             known(records.member_id.as_ref(), Clone::clone),
         ]
     });
-    let rows: Vec<_> = rows.collect();
-    let mut out = format!("\n{}", render(&IN_FLIGHT, &rows, width));
+    let shown = rows.len();
+    let mut out = format!("\n{}", render(&IN_FLIGHT, rows, width));
     let total = ranges.len() as u64 + share.partitions.iter().map(|p| p.in_flight_omitted).sum::<u64>();
-    if total > rows.len() as u64 {
-        let hint = if ranges.len() > rows.len() { "; -o wide shows more" } else { "" };
+    if total > shown as u64 {
+        let hint = if ranges.len() > shown { "; -o wide shows more" } else { "" };
         line(&mut out, format_args!("These are the oldest of {} ranges{hint}.", grouped(total)));
     }
     out

@@ -125,7 +125,7 @@ impl LastUses {
             let age = format!("{} ago", self.age(client.last_use_ms));
             [named(&client.client_id), named(&client.host), age, password.into()][..columns.len()].to_vec()
         };
-        let table = render(&columns, &usage.clients.iter().map(row).collect::<Vec<_>>(), width);
+        let table = render(&columns, usage.clients.iter().map(row), width);
         let more = if usage.has_more_clients {
             "There were more clients; only the latest are recorded.\n"
         } else {

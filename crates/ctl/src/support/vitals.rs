@@ -75,7 +75,7 @@ pub fn table(list: &ClientActivity, width: Option<u16>) -> String {
             known(it.diagnoses.first(), |diagnosis| diagnosis.code.clone()),
         ]
     };
-    render(&TABLE, &list.clients.iter().enumerate().map(row).collect::<Vec<_>>(), width) + &gaps(list, width)
+    render(&TABLE, list.clients.iter().enumerate().map(row), width) + &gaps(list, width)
 }
 
 /// Renders diagnoses with their commands, and then observations. `command` completes the arguments of a command.

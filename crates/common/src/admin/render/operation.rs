@@ -78,7 +78,7 @@ pub fn render_operations(list: &Operations, now_ms: i64, width: Option<u16>) -> 
             view.message.clone(),
         ]
     };
-    render(&LIST, &list.operations.iter().map(row).collect::<Vec<_>>(), width)
+    render(&LIST, list.operations.iter().map(row), width)
 }
 
 /// Returns the title of an operation, such as `remove node 4`.

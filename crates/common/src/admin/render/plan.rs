@@ -56,5 +56,5 @@ pub(super) fn moves(plan: &[PlannedMove], width: Option<u16>) -> String {
             planned.reason.clone(),
         ]
     };
-    render(&MOVES, &plan.iter().map(row).collect::<Vec<_>>(), width)
+    render(&MOVES, plan.iter().map(row), width)
 }

@@ -84,10 +84,11 @@ impl Column {
 
 /// Renders a table below its headings. Every row has one cell per column. Without `width` the table is as wide as its
 /// contents.
-pub fn render(columns: &[Column], rows: &[Vec<String>], width: Option<u16>) -> String {
+pub fn render(columns: &[Column], rows: impl IntoIterator<Item = Vec<String>>, width: Option<u16>) -> String {
     let headings = columns.iter().map(|column| column.heading.to_owned()).collect();
-    let cells =
-        rows.iter().map(|row| columns.iter().zip(row).map(|(column, cell)| column.shows(cell)).collect());
+    let cells = rows
+        .into_iter()
+        .map(|row| columns.iter().zip(&row).map(|(column, cell)| column.shows(cell)).collect());
     let mut lines: Vec<Vec<String>> = std::iter::once(headings).chain(cells).collect();
     let mut shown: Vec<_> =
         columns.iter().enumerate().map(|(index, column)| Shown::new(*column, index, &lines)).collect();
@@ -201,7 +202,7 @@ mod tests {
 
     #[test]
     fn numbers_stand_to_the_right_and_words_to_the_left() {
-        insta::assert_snapshot!(render(&COLUMNS, &rows(), None), @"
+        insta::assert_snapshot!(render(&COLUMNS, rows(), None), @"
         TOPIC         RECORDS     SIZE  STATE          REASON
         orders      1,204,511  1.5 GiB  under min ISR  node 4 leaves, and takes with it what only it has
         payments-é         12    512 B  in sync
@@ -211,7 +212,7 @@ mod tests {
 
     #[test]
     fn prose_goes_on_in_the_next_line_before_a_column_is_left_out_for_it() {
-        insta::assert_snapshot!(render(&COLUMNS, &rows(), Some(95)), @"
+        insta::assert_snapshot!(render(&COLUMNS, rows(), Some(95)), @"
         TOPIC         RECORDS     SIZE  STATE          REASON
         orders      1,204,511  1.5 GiB  under min ISR  node 4 leaves, and takes with it what only it
                                                        has
@@ -222,20 +223,20 @@ mod tests {
 
     #[test]
     fn the_least_important_columns_are_left_out_first_and_names_stay() {
-        insta::assert_snapshot!(render(&COLUMNS, &rows(), Some(40)), @"
+        insta::assert_snapshot!(render(&COLUMNS, rows(), Some(40)), @"
         TOPIC         RECORDS  STATE
         orders      1,204,511  under min ISR
         payments-é         12  in sync
         請求                -  leaderless
         ");
-        assert_eq!(render(&COLUMNS, &rows(), Some(5)).lines().next(), Some("TOPIC       STATE"));
+        assert_eq!(render(&COLUMNS, rows(), Some(5)).lines().next(), Some("TOPIC       STATE"));
     }
 
     #[test]
     fn prose_that_stays_always_takes_what_is_left() {
         let columns = [text("TIME", 0), prose("MESSAGE", 0)];
         let row = ["08:00:01", "topic a-long-name-of-a-topic created: partitions 2"].map(str::to_owned);
-        insta::assert_snapshot!(render(&columns, &[row.to_vec()], Some(30)), @"
+        insta::assert_snapshot!(render(&columns, [row.to_vec()], Some(30)), @"
         TIME      MESSAGE
         08:00:01  topic
                   a-long-name-of-a-topic
@@ -246,7 +247,7 @@ mod tests {
     #[test]
     fn a_name_breaks_no_line_and_no_column() {
         let row = ["evil\norders", "1", "\x1b[2J", "in sync", ""].map(str::to_owned).to_vec();
-        let table = render(&COLUMNS, &[row], None);
+        let table = render(&COLUMNS, [row], None);
         assert_eq!(table.lines().nth(1), Some(r"evil\norders        1  \u001b[2J  in sync"));
     }
 
@@ -254,13 +255,13 @@ mod tests {
     fn long_names_are_shortened_only_for_a_terminal_that_is_too_narrow() {
         let name = |store| format!("fraud-detection-KSTREAM-AGGREGATE-STATE-STORE-{store:010}-changelog");
         let rows = [3, 4].map(|store| vec![name(store), "12".into()]);
-        insta::assert_snapshot!(render(&COLUMNS[..2], &rows, Some(44)), @"
+        insta::assert_snapshot!(render(&COLUMNS[..2], rows.clone(), Some(44)), @"
         TOPIC                                RECORDS
         fraud-detection-KSTREAM…3-changelog       12
         fraud-detection-KSTREAM…4-changelog       12
         ");
         for width in [None, Some(80)] {
-            assert!(render(&COLUMNS[..2], &rows, width).contains(&name(3)));
+            assert!(render(&COLUMNS[..2], rows.clone(), width).contains(&name(3)));
         }
     }
 }

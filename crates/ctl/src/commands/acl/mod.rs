@@ -330,7 +330,7 @@ fn table(acls: &[AclEntry], sort: Option<Sort>, width: Option<u16>) -> String {
     if sort == Some(Sort::Resource) {
         rows.sort_by(|a, b| a[RESOURCE_COLUMN].cmp(&b[RESOURCE_COLUMN]));
     }
-    render(&TABLE, &rows, width)
+    render(&TABLE, rows, width)
 }
 
 #[cfg(test)]

@@ -96,7 +96,7 @@ fn render_clusters(found: &ArchivedClusters, width: Option<u16>) -> String {
             known(cluster.last_ms, time::moment),
         ]
     };
-    render(&CLUSTERS, &found.clusters.iter().map(row).collect::<Vec<_>>(), width)
+    render(&CLUSTERS, found.clusters.iter().map(row), width)
 }
 
 const NODES: [Column; 3] = [number("NODE", 0), text("STORE", 0), text("BEHIND", 0)];
@@ -141,18 +141,14 @@ fn render_archive(status: &BackupStatus, width: Option<u16>) -> String {
         0 => "nothing".to_owned(),
         seconds => duration(seconds),
     };
-    let rows: Vec<_> = status
-        .nodes
-        .iter()
-        .map(|node| {
-            vec![
-                node.node_id.to_string(),
-                known(node.store.clone(), |store| store),
-                known(node.behind_ms, behind),
-            ]
-        })
-        .collect();
-    let mut out = render(&NODES, &rows, width);
+    let rows = status.nodes.iter().map(|node| {
+        vec![
+            node.node_id.to_string(),
+            known(node.store.clone(), |store| store),
+            known(node.behind_ms, behind),
+        ]
+    });
+    let mut out = render(&NODES, rows, width);
     out.push('\n');
     for node in &status.nodes {
         if let Some(trouble) = &node.trouble {

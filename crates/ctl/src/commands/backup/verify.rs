@@ -197,7 +197,7 @@ impl Verified {
                 number(found.compared),
             ]
         };
-        let mut out = render(&COLUMNS, &self.topics.iter().map(row).collect::<Vec<_>>(), width);
+        let mut out = render(&COLUMNS, self.topics.iter().map(row), width);
         let of_topics = self.topics.iter().flat_map(|topic| &topic.found.damaged);
         for object in of_topics.chain(&self.metadata.damaged) {
             line(&mut out, format_args!("corrupt: {object}"));

@@ -239,25 +239,22 @@ const LIST: [Column; 6] = [
 ];
 
 fn list(contexts: &Contexts, output: Output) -> Result<Report, CommandError> {
-    let rows: Vec<_> = contexts
-        .contexts
-        .iter()
-        .map(|(name, context)| {
-            vec![
-                name.clone(),
-                if contexts.current.as_ref() == Some(name) { "*" } else { "" }.to_owned(),
-                context.admin.join(", "),
-                guard(context),
-                match (&context.api_key_file, &context.login) {
-                    (None, Some(_)) => "(login)".to_owned(),
-                    (file, _) => known(file.as_ref(), |file| file.display().to_string()),
-                },
-                known(context.colour, word),
-            ]
-        })
-        .collect();
+    let rows = contexts.contexts.iter().map(|(name, context)| {
+        vec![
+            name.clone(),
+            if contexts.current.as_ref() == Some(name) { "*" } else { "" }.to_owned(),
+            context.admin.join(", "),
+            guard(context),
+            match (&context.api_key_file, &context.login) {
+                (None, Some(_)) => "(login)".to_owned(),
+                (file, _) => known(file.as_ref(), |file| file.display().to_string()),
+            },
+            known(context.colour, word),
+        ]
+    });
     let names = || contexts.contexts.keys().cloned().collect();
-    let table = |width| if rows.is_empty() { NONE.to_owned() } else { render(&LIST, &rows, width) };
+    let table =
+        |width| if contexts.contexts.is_empty() { NONE.to_owned() } else { render(&LIST, rows, width) };
     present(output, "Contexts", contexts, table, names)
 }
 

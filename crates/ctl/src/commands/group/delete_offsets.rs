@@ -62,12 +62,12 @@ fn describe(deleted: &DeletedOffsets, width: Option<u16>) -> String {
     let row = |offset: &DeletedOffset| {
         vec![name(deleted, offset), offset.committed.to_string(), known(offset.lag, |lag| lag.to_string())]
     };
-    let rows: Vec<_> = deleted.offsets.iter().map(row).collect();
-    let mut out = render(&[text("PARTITION", 0), number("COMMITTED", 0), quantity("LAG", 0)], &rows, width);
+    let rows = deleted.offsets.iter().map(row);
+    let mut out = render(&[text("PARTITION", 0), number("COMMITTED", 0), quantity("LAG", 0)], rows, width);
     let sentence = format!(
         "{} {} of group {}. If it reads {} again, auto.offset.reset decides where it starts.",
         if deleted.dry_run { "This deletes" } else { "Deleted" },
-        count(rows.len() as u64, "offset"),
+        count(deleted.offsets.len() as u64, "offset"),
         deleted.group,
         deleted.topic,
     );

@@ -89,7 +89,7 @@ fn table(discarded: &DiscardedRecords, width: Option<u16>) -> String {
         ]
     };
     let rows: Vec<_> = discarded.ranges.iter().map(row).collect();
-    let mut out = if rows.is_empty() { String::new() } else { render(&COLUMNS, &rows, width) };
+    let mut out = if rows.is_empty() { String::new() } else { render(&COLUMNS, rows, width) };
     for remark in remarks(discarded) {
         if !out.is_empty() {
             out.push('\n');

@@ -273,33 +273,29 @@ fn behind(first_unread_ms: Option<i64>, lag: Option<i64>, now_ms: i64) -> String
 fn list(groups: &GroupList, sort: Sort, now_ms: i64, width: Option<u16>) -> String {
     let types = [("share", &groups.share_groups), ("streams", &groups.streams_groups)];
     let has_types = types.iter().any(|(_, names)| !names.is_empty());
-    let rows: Vec<_> = groups
-        .groups
-        .iter()
-        .map(|group| {
-            let mut row = vec![
-                group.group.clone(),
-                group.state.clone(),
-                group.members.to_string(),
-                known(group.lag, |lag| lag.to_string()),
-                largest_unit(&behind(group.first_unread_ms, group.lag, now_ms)),
-                known(group.stuck_on.as_ref(), Clone::clone),
-                known(group.max_lag, |lag| lag.to_string()),
-                group.coordinator.to_string(),
-                group.topics.join(", "),
-            ];
-            if has_types {
-                let found = types.iter().find(|(_, names)| names.binary_search(&group.group).is_ok());
-                row.insert(1, found.map_or("consumer", |(name, _)| name).to_owned());
-            }
-            row
-        })
-        .collect();
+    let rows = groups.groups.iter().map(|group| {
+        let mut row = vec![
+            group.group.clone(),
+            group.state.clone(),
+            group.members.to_string(),
+            known(group.lag, |lag| lag.to_string()),
+            largest_unit(&behind(group.first_unread_ms, group.lag, now_ms)),
+            known(group.stuck_on.as_ref(), Clone::clone),
+            known(group.max_lag, |lag| lag.to_string()),
+            group.coordinator.to_string(),
+            group.topics.join(", "),
+        ];
+        if has_types {
+            let found = types.iter().find(|(_, names)| names.binary_search(&group.group).is_ok());
+            row.insert(1, found.map_or("consumer", |(name, _)| name).to_owned());
+        }
+        row
+    });
     let mut columns = list_columns(sort);
     if has_types {
         columns.insert(1, text("TYPE", 1));
     }
-    render(&columns, &rows, width) + &missing(&groups.missing_nodes, MISSING_GROUPS, width)
+    render(&columns, rows, width) + &missing(&groups.missing_nodes, MISSING_GROUPS, width)
 }
 
 const MISSING_GROUPS: &str = "the groups that they coordinate may be missing";
@@ -338,17 +334,13 @@ fn describe(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
         }
         return format!("{head}\n{partitions}\n{}", tasks::tables(group, streams, width));
     }
-    let members: Vec<_> = group
-        .members_detail
-        .iter()
-        .map(|m| {
-            let instance = known(m.instance_id.as_ref(), ToString::to_string);
-            vec![m.member_id.clone(), m.client_id.clone(), m.host.clone(), instance, m.assignment.join(", ")]
-        })
-        .collect();
-    let members = match &*members {
+    let members = group.members_detail.iter().map(|m| {
+        let instance = known(m.instance_id.as_ref(), ToString::to_string);
+        vec![m.member_id.clone(), m.client_id.clone(), m.host.clone(), instance, m.assignment.join(", ")]
+    });
+    let members = match &*group.members_detail {
         [] => "The group has no active members.\n".to_owned(),
-        members => render(&MEMBERS, members, width),
+        _ => render(&MEMBERS, members, width),
     };
     format!("{head}\n{partitions}\n{members}")
 }
@@ -369,24 +361,21 @@ fn head(group: &GroupInfo, now_ms: i64) -> String {
 fn partitions(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let mut worst_first: Vec<_> = group.partitions.iter().collect();
     worst_first.sort_by_key(|partition| Reverse(partition.lag));
-    let partitions: Vec<_> = worst_first
-        .into_iter()
-        .map(|p| {
-            vec![
-                name(p),
-                p.committed.to_string(),
-                known(p.committed_since_ms, |at| largest_unit(&duration(seconds_between(at, now_ms)))),
-                known(p.high_watermark, |offset| offset.to_string()),
-                known(p.lag, |lag| lag.to_string()),
-                largest_unit(&behind(p.first_unread_ms, p.lag, now_ms)),
-                known(p.member_id.as_ref(), ToString::to_string),
-            ]
-        })
-        .collect();
-    match &*partitions {
+    let rows = worst_first.into_iter().map(|p| {
+        vec![
+            name(p),
+            p.committed.to_string(),
+            known(p.committed_since_ms, |at| largest_unit(&duration(seconds_between(at, now_ms)))),
+            known(p.high_watermark, |offset| offset.to_string()),
+            known(p.lag, |lag| lag.to_string()),
+            largest_unit(&behind(p.first_unread_ms, p.lag, now_ms)),
+            known(p.member_id.as_ref(), ToString::to_string),
+        ]
+    });
+    match &*group.partitions {
         [] if group.hidden_partitions > 0 => "All committed offsets of the group are hidden.\n".to_owned(),
         [] => "The group has no committed offsets.\n".to_owned(),
-        partitions => render(&PARTITIONS, partitions, width),
+        _ => render(&PARTITIONS, rows, width),
     }
 }
 

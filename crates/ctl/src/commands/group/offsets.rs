@@ -51,17 +51,14 @@ pub(super) fn summary(changes: &[OffsetChange]) -> String {
 }
 
 fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
-    let rows: Vec<_> = changes
-        .iter()
-        .map(|c| {
-            vec![
-                format!("{}-{}", c.topic, c.partition),
-                known(c.from, |from| from.to_string()),
-                c.to.to_string(),
-                known(c.from, |_| c.skipped.to_string()),
-            ]
-        })
-        .collect();
+    let rows = changes.iter().map(|c| {
+        vec![
+            format!("{}-{}", c.topic, c.partition),
+            known(c.from, |from| from.to_string()),
+            c.to.to_string(),
+            known(c.from, |_| c.skipped.to_string()),
+        ]
+    });
     let columns = [text("PARTITION", 0), number("FROM", 0), number("TO", 0), quantity("SKIPPED", 0)];
     let skipped = changes.iter().fold(0, |sum: i64, change| sum.saturating_add(change.skipped));
     let note = match u64::try_from(skipped) {
@@ -70,7 +67,7 @@ fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
         }
         _ => String::new(),
     };
-    render(&columns, &rows, width) + &out_of_range(changes) + &note
+    render(&columns, rows, width) + &out_of_range(changes) + &note
 }
 
 /// Names the partitions whose log does not contain the offset that was asked for, so that the group is set to an end of

@@ -84,7 +84,7 @@ fn table(redelivery: &RedeliveryResult, is_plan: bool, width: Option<u16>) -> St
     let redelivered = partitions.iter().filter(|p| p.records > 0);
     let rows: Vec<_> = redelivered.map(|p| vec![name(p), p.records.to_string(), p.offsets.clone()]).collect();
     let columns = [text("PARTITION", 0), quantity("RECORDS", 0), prose("OFFSETS", 0)];
-    let mut out = if rows.is_empty() { String::new() } else { render(&columns, &rows, width) + "\n" };
+    let mut out = if rows.is_empty() { String::new() } else { render(&columns, rows, width) + "\n" };
     let records = |field: fn(&PartitionRedelivery) -> u64| {
         Some(partitions.iter().map(field).sum::<u64>()).filter(|sum| *sum > 0).map(|sum| count(sum, "record"))
     };

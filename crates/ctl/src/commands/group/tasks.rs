@@ -40,7 +40,7 @@ pub(super) fn tables(group: &GroupInfo, streams: &StreamsDetail, width: Option<u
         let standby = if it.changelogs.is_empty() { "-".to_owned() } else { count(false) };
         vec![it.id.clone(), it.tasks.to_string(), count(true), standby, it.inputs.join(", ")]
     };
-    let subtopologies: Vec<_> = streams.subtopologies.iter().map(subtopology).collect();
+    let subtopologies = streams.subtopologies.iter().map(subtopology);
     let clients: HashMap<_, _> =
         group.members_detail.iter().map(|member| (&member.member_id, member)).collect();
     let member = |it: &MemberTasks| {
@@ -59,7 +59,7 @@ pub(super) fn tables(group: &GroupInfo, streams: &StreamsDetail, width: Option<u
     members.sort();
     let members = match &*members {
         [] => "The group has no active members.\n".to_owned(),
-        members => render(&MEMBERS, members, width),
+        _ => render(&MEMBERS, members, width),
     };
-    format!("{}\n{members}", render(&SUBTOPOLOGIES, &subtopologies, width))
+    format!("{}\n{members}", render(&SUBTOPOLOGIES, subtopologies, width))
 }

@@ -52,7 +52,7 @@ pub(super) fn list(links: &Links, width: Option<u16>) -> String {
     };
     let rows: Vec<_> = links.links.iter().map(row).collect();
     let mut out =
-        if rows.is_empty() { "There are no links.\n".to_owned() } else { render(&columns, &rows, width) };
+        if rows.is_empty() { "There are no links.\n".to_owned() } else { render(&columns, rows, width) };
     if !links.unlinked_topics.is_empty() {
         hanging(&mut out, "Read-only topics of deleted links: ", &links.unlinked_topics.join(", "), width);
     }
@@ -102,7 +102,7 @@ fn detail(detail: &LinkInfo, width: Option<u16>) -> String {
             ]
         });
         out.push('\n');
-        out.push_str(&render(&columns, &rows.collect::<Vec<_>>(), width));
+        out.push_str(&render(&columns, rows, width));
     }
     let of_partitions = detail.topics.iter().flat_map(|topic| {
         topic

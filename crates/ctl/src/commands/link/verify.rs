@@ -241,7 +241,7 @@ fn page(verified: &LinkVerdict, width: Option<u16>) -> String {
             text("DIFFERENCE", 0),
         ];
         out.push('\n');
-        out.push_str(&render(&columns, &rows.collect::<Vec<_>>(), width));
+        out.push_str(&render(&columns, rows, width));
     }
     section(&mut out, "Differences", &verified.differences, width);
     section(&mut out, "Not compared", &verified.errors, width);

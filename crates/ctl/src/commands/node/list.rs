@@ -104,29 +104,26 @@ fn columns(order: Option<Sort>) -> [Column; 15] {
 }
 
 pub(super) fn table(nodes: &[NodeInfo], order: Option<Sort>, width: Option<u16>) -> String {
-    let rows: Vec<_> = nodes
-        .iter()
-        .map(|forecast @ NodeInfo { node, .. }| {
-            vec![
-                node.node_id.to_string(),
-                state(node),
-                known(node.role, word),
-                node.leaders.to_string(),
-                node.replicas.to_string(),
-                node.out_of_sync.to_string(),
-                known(node.log_bytes, bytes),
-                known(node.disk_free_bytes, bytes),
-                full_in(forecast),
-                known(node.memory_bytes, bytes),
-                known(node.cpu_percent, |percent| format!("{percent:.0} %")),
-                known(node.uptime_seconds, duration),
-                known(node.rack.as_ref(), ToString::to_string),
-                node.version.clone(),
-                node.kafka.to_string(),
-            ]
-        })
-        .collect();
-    render(&columns(order), &rows, width)
+    let rows = nodes.iter().map(|forecast @ NodeInfo { node, .. }| {
+        vec![
+            node.node_id.to_string(),
+            state(node),
+            known(node.role, word),
+            node.leaders.to_string(),
+            node.replicas.to_string(),
+            node.out_of_sync.to_string(),
+            known(node.log_bytes, bytes),
+            known(node.disk_free_bytes, bytes),
+            full_in(forecast),
+            known(node.memory_bytes, bytes),
+            known(node.cpu_percent, |percent| format!("{percent:.0} %")),
+            known(node.uptime_seconds, duration),
+            known(node.rack.as_ref(), ToString::to_string),
+            node.version.clone(),
+            node.kafka.to_string(),
+        ]
+    });
+    render(&columns(order), rows, width)
 }
 
 /// Returns the state of a node in words, the worst first.

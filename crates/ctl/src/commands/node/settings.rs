@@ -91,15 +91,14 @@ pub(crate) async fn alter(
 const LIST: [Column; 3] = [text("NAME", 0), text("SCOPE", 0), prose("VALUE", 0)];
 
 fn render_list(live: &LiveSettings, width: Option<u16>) -> String {
-    let rows: Vec<_> = live
+    let rows = live
         .settings
         .iter()
-        .map(|set| vec![set.name.clone(), settings_scope(set.node_id), with_unit(&set.name, &set.value)])
-        .collect();
-    let mut out = if rows.is_empty() {
+        .map(|set| vec![set.name.clone(), settings_scope(set.node_id), with_unit(&set.name, &set.value)]);
+    let mut out = if live.settings.is_empty() {
         "No node setting is set at run time.\n".to_owned()
     } else {
-        render(&LIST, &rows, width)
+        render(&LIST, rows, width)
     };
     out.push('\n');
     let (defaults, own): (Vec<_>, Vec<_>) =

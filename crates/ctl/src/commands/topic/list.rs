@@ -139,7 +139,7 @@ pub(super) fn table(topics: &Topics, uses: &LastUses, sort: Sort, width: Option<
         ]
     };
     let unknown = topics.topics.iter().map(|topic| topic.unknown_partitions.len() as u64).sum();
-    render(&columns, &topics.topics.iter().map(row).collect::<Vec<_>>(), width)
+    render(&columns, topics.topics.iter().map(row), width)
         + &missing_or_unreported(
             &topics.missing_nodes,
             "totals exclude the partitions that they lead",

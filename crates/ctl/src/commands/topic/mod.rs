@@ -379,16 +379,15 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
         head.push(("Compacted", format!("all but {}", bytes(uncompacted.iter().sum()))));
     }
     let head = facts(&head) + &uses.caveat(width);
-    let settings: Vec<_> = topic
+    let settings = topic
         .config
         .iter()
         .filter(|entry| !is_about_tiers(&entry.name) || entry.origin != "default")
-        .map(|entry| vec![entry.name.clone(), entry.value.clone(), entry.origin.clone()])
-        .collect();
+        .map(|entry| vec![entry.name.clone(), entry.value.clone(), entry.origin.clone()]);
     let settings = if topic.config.is_empty() {
         "The settings are hidden: they need describe_configs on the topic.\n".to_owned()
     } else {
-        render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], &settings, width)
+        render(&[text("SETTING", 0), text("VALUE", 0), text("ORIGIN", 0)], settings, width)
     };
     let mut partitions = topic.partition_views.clone();
     partition::worst_first(&mut partitions);

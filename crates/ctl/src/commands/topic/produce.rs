@@ -441,7 +441,7 @@ fn describe(produced: &Produced, width: Option<u16>) -> String {
         vec![partition.to_string(), grouped(records), offset(first_offset), offset(last_offset)]
     };
     if produced.records > 0 {
-        text += &render(&TABLE, &produced.partitions.iter().map(row).collect::<Vec<_>>(), width);
+        text += &render(&TABLE, produced.partitions.iter().map(row), width);
     }
     if let Some(failure) = &produced.failure {
         text.push('\n');

@@ -93,7 +93,7 @@ fn describe(response: &TrimTopicAnswer, width: Option<u16>) -> String {
     if rows.is_empty() {
         return format!("Topic {topic} has no such records to delete.\n");
     }
-    let mut out = render(&TABLE, &rows, width);
+    let mut out = render(&TABLE, rows, width);
     let size = effect.as_ref().filter(|effect| effect.unknown_partitions.is_empty());
     let size = size.map(|effect| format!(" ({})", bytes(effect.bytes))).unwrap_or_default();
     let verb = if *dry_run { "Would delete" } else { "Deleted" };

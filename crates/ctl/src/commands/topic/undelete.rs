@@ -72,20 +72,16 @@ const TABLE: [Column; 5] =
     [text("TOPIC", 0), quantity("PARTITIONS", 1), text("DELETED", 0), text("KEPT UNTIL", 0), text("ID", 2)];
 
 fn table(deleted: &DeletedTopics, width: Option<u16>) -> String {
-    let rows: Vec<_> = deleted
-        .topics
-        .iter()
-        .map(|topic| {
-            vec![
-                topic.topic.clone(),
-                topic.partitions.to_string(),
-                time::moment(topic.deleted_at_ms),
-                time::moment(topic.kept_until_ms),
-                topic.topic_id.clone(),
-            ]
-        })
-        .collect();
-    render(&TABLE, &rows, width)
+    let rows = deleted.topics.iter().map(|topic| {
+        vec![
+            topic.topic.clone(),
+            topic.partitions.to_string(),
+            time::moment(topic.deleted_at_ms),
+            time::moment(topic.kept_until_ms),
+            topic.topic_id.clone(),
+        ]
+    });
+    render(&TABLE, rows, width)
 }
 
 #[cfg(test)]

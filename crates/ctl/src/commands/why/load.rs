@@ -129,7 +129,7 @@ impl PartitionLoad {
             let (keys, records) =
                 (count(sample.distinct_keys, "key"), count(sample.records, "recent record"));
             hanging(&mut out, "", &format!("The largest of {keys} in {records}:"), width);
-            out += &(render(&KEYS, &sample.keys.iter().map(row).collect::<Vec<_>>(), width) + "\n");
+            out += &(render(&KEYS, sample.keys.iter().map(row), width) + "\n");
         }
         if let Some(error) = &self.sample_error {
             hanging(&mut out, "", &format!("Its keys are not shown: {error}"), width);

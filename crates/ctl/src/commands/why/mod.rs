@@ -144,7 +144,7 @@ fn render_timeline(timeline: &TimelinePage, width: Option<u16>) -> String {
         let [by, reason] = [&moment.by, &moment.reason].map(|text| text.clone().unwrap_or_default());
         vec![time::moment(moment.at_ms), what, by, reason]
     };
-    render(&TABLE, &timeline.moments.iter().map(row).collect::<Vec<_>>(), width)
+    render(&TABLE, timeline.moments.iter().map(row), width)
 }
 
 /// Returns the state of a consumer group, `None` if there is no such group, or the reason why that is unknown.
