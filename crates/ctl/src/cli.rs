@@ -14,7 +14,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use clap_complete::CompleteEnv;
 
 use crate::commands::acl::AclCommand;
-use crate::commands::apply::{ApplyArgs, DiffArgs, ExportArgs};
+use crate::commands::apply::{self, ApplyArgs, ExportArgs, FileArgs};
 use crate::commands::assess::AssessArgs;
 use crate::commands::audit::AuditArgs;
 use crate::commands::backup::BackupCommand;
@@ -142,7 +142,8 @@ pub enum Command {
     /// Print the topics, users, ACLs, quotas and group settings as a YAML or TOML file
     Export(ExportArgs),
     /// Compare a file with the cluster; exit with 10 if they differ
-    Diff(DiffArgs),
+    #[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f cluster.yaml --prune -o json"]))]
+    Diff(FileArgs),
     /// Change topics, users, ACLs, quotas and group settings to match a file
     Apply(ApplyArgs),
     /// Create and renew certificates for nodes and clients
@@ -334,7 +335,7 @@ impl Command {
             Self::Quota(command) => command.run(call).await,
             Self::Acl(command) => command.run(call).await,
             Self::Export(args) => args.run(call).await,
-            Self::Diff(args) => args.run(call).await,
+            Self::Diff(source) => apply::diff(call, &source).await,
             Self::Apply(args) => args.run(call).await,
             Self::Cert(command) => command.run(call),
             Self::Config(command) => command.run(call).await,

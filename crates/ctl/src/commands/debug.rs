@@ -57,12 +57,7 @@ struct Entry {
 impl DebugCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let Self::Bundle(args) = self;
-        args.run(call).await
-    }
-}
 
-impl BundleArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let nodes: Vec<_> = client.fetch(&LIST_NODES, [], &[]).await?.into_views().collect();
         call.warn_if_stale(&client);
@@ -82,7 +77,7 @@ impl BundleArgs {
         }
         entries.push(entry("missing.json", &missing)?);
         let stamp = time::moment(chronik_util::now_ms()).replace([' ', ':'], "-");
-        let file = self.file.unwrap_or_else(|| format!("chronik-debug-{stamp}.tar.gz").into());
+        let file = args.file.unwrap_or_else(|| format!("chronik-debug-{stamp}.tar.gz").into());
         pack(&file, &entries)
             .map_err(|error| CommandError::Usage(format!("{} cannot be written: {error}", file.display())))?;
         let packed = Packed { file, nodes: packed, missing };

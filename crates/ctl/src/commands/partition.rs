@@ -25,7 +25,8 @@ pub enum PartitionCommand {
     /// List partitions: state, leader, replicas, ISR, lag of the slowest follower
     List(ListArgs),
     /// Show one partition, and the lag of each follower
-    Describe(DescribeArgs),
+    #[command(after_help = help_end(&["partition describe orders-3"]))]
+    Describe(PartitionArgs),
     /// Transfer the leadership of a partition to another replica, without interruption
     TransferLeader(TransferArgs),
     /// Move the replicas of a partition to other nodes, and wait for completion
@@ -104,15 +105,6 @@ pub struct PartitionArgs {
     pub partition: (String, i32),
 }
 
-/// The arguments of `partition describe`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["partition describe orders-3"]))]
-pub struct DescribeArgs {
-    /// The partition.
-    #[command(flatten)]
-    pub which: PartitionArgs,
-}
-
 /// The arguments of `partition transfer-leader`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["partition transfer-leader orders-3 --to 2", "partition transfer-leader orders-3"]))]
@@ -157,7 +149,7 @@ impl PartitionCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
-            Self::Describe(args) => args.run(call).await,
+            Self::Describe(args) => args.describe(call).await,
             Self::TransferLeader(args) => args.run(call).await,
             Self::Move(args) => args.run(call).await,
         }
@@ -231,10 +223,10 @@ pub(crate) fn worst_first(partitions: &mut [PartitionView]) {
     });
 }
 
-impl DescribeArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+impl PartitionArgs {
+    async fn describe(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
-        let (topic, number) = &self.which.partition;
+        let (topic, number) = &self.partition;
         let view = client.fetch(&DESCRIBE_PARTITION, [topic, &number.to_string()], &[]).await?;
         call.warn_if_stale(&client);
         let down = raft::down_nodes(&client, call).await?;

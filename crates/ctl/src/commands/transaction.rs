@@ -40,7 +40,11 @@ pub enum TransactionCommand {
     ///
     /// Health warns of such transactions until then, and their producers cannot begin new ones. First compare
     /// their output with their input, and set their groups back if output is missing.
-    Acknowledge(AcknowledgeArgs),
+    #[command(after_help = help_end(&[
+    "transaction acknowledge --dry-run",
+    "transaction acknowledge --reason 'billing is set back'",
+]))]
+    Acknowledge(ChangeArgs),
 }
 
 /// The arguments of `transaction list`.
@@ -84,24 +88,12 @@ pub struct AbortArgs {
     pub change: ChangeArgs,
 }
 
-/// The arguments of `transaction acknowledge`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "transaction acknowledge --dry-run",
-    "transaction acknowledge --reason 'billing is set back'",
-]))]
-pub struct AcknowledgeArgs {
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-}
-
 impl TransactionCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
             Self::Abort(args) => args.run(call).await,
-            Self::Acknowledge(args) => args.run(call).await,
+            Self::Acknowledge(change) => acknowledge(call, &change).await,
         }
     }
 }
@@ -190,32 +182,30 @@ impl AbortArgs {
     }
 }
 
-impl AcknowledgeArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let (client, reason) = (call.client()?, self.change.reason.clone());
-        let mut request = AcknowledgeTransactionsRequest { until_ms: None, dry_run: true, reason };
-        if call.decides(&self.change) {
-            let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
-            request.until_ms = Some(shown.until_ms);
-            call.note(&findings(&shown));
-        }
-        let effect = "let the producers of incomplete transactions continue";
-        call.pass(&self.change, effect, Risk::Destructive)?;
-        request.dry_run = self.change.dry_run;
-        let acknowledged = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
-        let table = |_| {
-            if acknowledged.dry_run {
-                findings(&acknowledged) + DRY_RUN
-            } else if acknowledged.producers.is_empty() {
-                findings(&acknowledged)
-            } else {
-                let released = count(acknowledged.released.len() as u64, "transactional id");
-                format!("Acknowledged the findings, and released {released}.\n")
-            }
-        };
-        let names = || acknowledged.released.clone();
-        call.report("TransactionsAcknowledged", &acknowledged, table, names)
+async fn acknowledge(call: &Call<'_>, change: &ChangeArgs) -> Result<Report, CommandError> {
+    let (client, reason) = (call.client()?, change.reason.clone());
+    let mut request = AcknowledgeTransactionsRequest { until_ms: None, dry_run: true, reason };
+    if call.decides(change) {
+        let shown = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
+        request.until_ms = Some(shown.until_ms);
+        call.note(&findings(&shown));
     }
+    let effect = "let the producers of incomplete transactions continue";
+    call.pass(change, effect, Risk::Destructive)?;
+    request.dry_run = change.dry_run;
+    let acknowledged = client.send(&ACKNOWLEDGE_TRANSACTIONS, [], &request).await?;
+    let table = |_| {
+        if acknowledged.dry_run {
+            findings(&acknowledged) + DRY_RUN
+        } else if acknowledged.producers.is_empty() {
+            findings(&acknowledged)
+        } else {
+            let released = count(acknowledged.released.len() as u64, "transactional id");
+            format!("Acknowledged the findings, and released {released}.\n")
+        }
+    };
+    let names = || acknowledged.released.clone();
+    call.report("TransactionsAcknowledged", &acknowledged, table, names)
 }
 
 /// Lists the findings that an acknowledgement ends.

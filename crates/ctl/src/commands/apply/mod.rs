@@ -82,15 +82,6 @@ pub struct FileArgs {
     pub cluster_id: Option<String>,
 }
 
-/// The arguments of `diff`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f cluster.yaml --prune -o json"]))]
-pub struct DiffArgs {
-    /// The file.
-    #[command(flatten)]
-    pub source: FileArgs,
-}
-
 /// The arguments of `apply`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
@@ -132,15 +123,13 @@ impl ExportArgs {
     }
 }
 
-impl DiffArgs {
-    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let file = self.source.read()?;
-        let client = call.client()?;
-        let plan = self.source.plan(call, &file, &client).await?;
-        call.warn_if_stale(&client);
-        warn_of_rules(call, &file);
-        show(call, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
-    }
+pub(crate) async fn diff(call: &Call<'_>, source: &FileArgs) -> Result<Report, CommandError> {
+    let file = source.read()?;
+    let client = call.client()?;
+    let plan = source.plan(call, &file, &client).await?;
+    call.warn_if_stale(&client);
+    warn_of_rules(call, &file);
+    show(call, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
 }
 
 impl ApplyArgs {

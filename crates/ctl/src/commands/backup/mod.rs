@@ -14,6 +14,7 @@ use clap::Subcommand;
 
 use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end};
+use crate::support::confirm::ChangeArgs;
 use crate::support::table::{Column, known, number, render, text};
 use crate::support::time;
 
@@ -41,7 +42,8 @@ pub enum BackupCommand {
     /// Accept records again after the promotion of a standby has fenced this cluster
     ///
     /// The promoted cluster keeps accepting records too. Stop it first, or give the two clusters separate clients.
-    Unfence(timeline::UnfenceArgs),
+    #[command(after_help = help_end(&["backup unfence --yes --reason 'the promotion was a drill'"]))]
+    Unfence(ChangeArgs),
 }
 
 impl BackupCommand {
@@ -52,7 +54,7 @@ impl BackupCommand {
             Self::Verify(args) => args.run(call).await,
             Self::Resume(args) => args.run(call).await,
             Self::Abandon(args) => args.run(call).await,
-            Self::Unfence(args) => args.run(call).await,
+            Self::Unfence(change) => timeline::unfence(call, &change).await,
         }
     }
 }

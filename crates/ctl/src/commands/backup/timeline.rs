@@ -41,15 +41,6 @@ pub struct AbandonArgs {
     pub change: ChangeArgs,
 }
 
-/// The arguments of `backup unfence`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["backup unfence --yes --reason 'the promotion was a drill'"]))]
-pub struct UnfenceArgs {
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-}
-
 impl ResumeArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
@@ -92,18 +83,16 @@ impl AbandonArgs {
     }
 }
 
-impl UnfenceArgs {
-    pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client()?;
-        call.pass(&self.change, "accept records beside the promoted standby", Risk::Destructive)?;
-        let response = client.send(&LIFT_FENCE, [], &request(&self.change)).await?;
-        let text = match (response.changed, self.change.dry_run) {
-            (false, _) => "This cluster is not fenced.",
-            (true, true) => "The fence would be lifted. Nothing was changed.",
-            (true, false) => "The fence is lifted: this cluster accepts records again.",
-        };
-        report(call, &response, text)
-    }
+pub(super) async fn unfence(call: &Call<'_>, change: &ChangeArgs) -> Result<Report, CommandError> {
+    let client = call.client()?;
+    call.pass(change, "accept records beside the promoted standby", Risk::Destructive)?;
+    let response = client.send(&LIFT_FENCE, [], &request(change)).await?;
+    let text = match (response.changed, change.dry_run) {
+        (false, _) => "This cluster is not fenced.",
+        (true, true) => "The fence would be lifted. Nothing was changed.",
+        (true, false) => "The fence is lifted: this cluster accepts records again.",
+    };
+    report(call, &response, text)
 }
 
 fn request(change: &ChangeArgs) -> TimelineRequest {

@@ -182,29 +182,18 @@ fn make_current(contexts: &mut Contexts, name: String) -> Result<String, Command
 
 /// Adds a context. The first one becomes the current context, because no other could be meant.
 fn add(contexts: &mut Contexts, args: AddArgs) -> Result<String, CommandError> {
-    let AddArgs {
-        name,
-        url,
-        api_key_file,
-        ca_file,
-        cert_file,
-        key_file,
-        protected,
-        read_only,
-        colour,
-        schema_registry,
-    } = args;
-    schema_registry.check().map_err(CommandError::usage)?;
+    let name = args.name;
+    args.schema_registry.check().map_err(CommandError::usage)?;
     let context = Context {
-        admin: url,
-        api_key_file,
-        ca_file,
-        cert_file,
-        key_file,
-        protected,
-        read_only,
-        colour,
-        schema_registry,
+        admin: args.url,
+        api_key_file: args.api_key_file,
+        ca_file: args.ca_file,
+        cert_file: args.cert_file,
+        key_file: args.key_file,
+        protected: args.protected,
+        read_only: args.read_only,
+        colour: args.colour,
+        schema_registry: args.schema_registry,
         login: None,
     };
     context.urls()?;

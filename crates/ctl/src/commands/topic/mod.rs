@@ -48,9 +48,11 @@ pub enum TopicCommand {
     /// List the topics: state, size, rate, last write and last read
     List(ListArgs),
     /// Show one topic, its settings and its partitions
-    Describe(DescribeArgs),
+    #[command(after_help = help_end(&["topic describe orders"]))]
+    Describe(TopicArgs),
     /// Show the clients that produced to or consumed from a topic in the last five minutes
-    Clients(ClientsArgs),
+    #[command(after_help = help_end(&["topic clients orders"]))]
+    Clients(TopicArgs),
     /// Print a topic's records; needs the right records:read
     Consume(ConsumeArgs),
     /// Find records by key, text, header or field; needs the right records:read
@@ -78,19 +80,9 @@ pub enum TopicCommand {
     Purge(PurgeArgs),
 }
 
-/// The arguments of `topic describe`.
+/// The arguments of `topic describe` and `topic clients`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["topic describe orders"]))]
-pub struct DescribeArgs {
-    /// Name of the topic
-    #[arg(add = completion::topics())]
-    pub topic: String,
-}
-
-/// The arguments of `topic clients`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["topic clients orders"]))]
-pub struct ClientsArgs {
+pub struct TopicArgs {
     /// Name of the topic
     #[arg(add = completion::topics())]
     pub topic: String,
@@ -215,8 +207,8 @@ impl TopicCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
             Self::List(args) => args.run(call).await,
-            Self::Describe(args) => args.run(call).await,
-            Self::Clients(args) => args.run(call).await,
+            Self::Describe(args) => args.describe(call).await,
+            Self::Clients(args) => args.clients(call).await,
             Self::Consume(args) => args.run(call).await,
             Self::Search(args) => args.run(call).await,
             Self::Produce(args) => args.run(call).await,
@@ -230,8 +222,8 @@ impl TopicCommand {
     }
 }
 
-impl DescribeArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+impl TopicArgs {
+    async fn describe(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let topic = client.fetch(&DESCRIBE_TOPIC, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
@@ -242,10 +234,8 @@ impl DescribeArgs {
         let table = |width| describe(&topic, &uses, width) + &traffic.render(width);
         call.report("Topic", &uses.attach(&self.topic, &topic), table, || vec![self.topic.clone()])
     }
-}
 
-impl ClientsArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+    async fn clients(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let response = client.fetch(&TOPIC_CLIENTS, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
