@@ -12,6 +12,6 @@ pub use client::{
     WatchItem,
 };
 pub use render::{
-    explain_share, explain_stuck, holder, ids, in_flight, names, problems, render_plan, stuck_partition,
-    table,
+    blockers, explain_share, explain_stuck, holder, ids, in_flight, names, problems, render_plan,
+    stuck_partition, table,
 };

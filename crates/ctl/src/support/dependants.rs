@@ -11,6 +11,7 @@ use serde::Serialize;
 
 use super::call::Call;
 use super::confirm::{ChangeArgs, Risk};
+use crate::support::table::wrapped;
 
 /// How many dependants are shown.
 const SHOWN: usize = 20;
@@ -74,14 +75,8 @@ pub(crate) fn render_verdict(dependants: &DependantList, width: Option<u16>) -> 
     if !dependants.affects_none() {
         return render(dependants, width);
     }
-    let mut out = "\n".to_owned();
-    hanging(
-        &mut out,
-        "",
-        "No connected or recent client, and no running group, is known to be affected.",
-        width,
-    );
-    out
+    let verdict = "No connected or recent client, and no running group, is known to be affected.";
+    format!("\n{}", wrapped(verdict, width))
 }
 
 /// Renders the dependants as sentences, for a summary in one paragraph.

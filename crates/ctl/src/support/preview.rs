@@ -6,13 +6,14 @@
 use chronik_admin_types::v1::{DependantList, Hazard, Hazards};
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_util::screen::{hanging, width};
+use chronik_util::screen::width;
 use serde::Serialize;
 
 use super::call::Call;
 use super::confirm::{ChangeArgs, Risk};
 use super::dependants::WithDependants;
 use super::time;
+use crate::support::table::wrapped;
 
 /// The end of the output of a dry run.
 pub(crate) const DRY_RUN: &str = "\nNothing was changed: this was a dry run.\n";
@@ -98,9 +99,7 @@ pub(crate) fn validated(
     what: &str,
     dependants: Option<&DependantList>,
 ) -> Result<Report, CommandError> {
-    let mut text = String::new();
-    hanging(&mut text, "", &format!("This would {what}."), width());
-    let table = |_| text + DRY_RUN;
+    let table = |_| wrapped(&format!("This would {what}."), width()) + DRY_RUN;
     let body = WithDependants { result: &Validated { change: what, dry_run: true }, dependants };
     call.report("DryRun", &body, table, Vec::new)
 }

@@ -31,15 +31,20 @@ pub fn print(call: &Call<'_>, warnings: impl IntoIterator<Item = String>) {
     }
 }
 
-/// Returns the warnings about an entry that is to be created. The node corrects the spelling of `User` and of addresses.
-pub fn of_new_acl(mut binding: Binding) -> Vec<String> {
+/// Returns the warnings about an entry that is to be created.
+pub fn of_new_acl(binding: Binding) -> Vec<String> {
+    of_acl(&normalized(binding))
+}
+
+/// Spells an entry as the admin API stores it: the node corrects the spelling of `User` and of addresses.
+pub fn normalized(mut binding: Binding) -> Binding {
     if let Some(name) = without_user_type(&binding.principal) {
         binding.principal = format!("User:{name}");
     }
     if let Some(address) = address(&binding.host) {
         binding.host = host_text(address);
     }
-    of_acl(&binding)
+    binding
 }
 
 /// Returns the warnings about a stored entry.

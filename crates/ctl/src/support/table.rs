@@ -52,6 +52,13 @@ pub fn more(shown: usize, total: u64) -> String {
     format!("\n{} of {} are shown; {hint}.\n", grouped(shown), grouped(total))
 }
 
+/// Renders a text in as many lines as the width requires.
+pub fn wrapped(text: &str, width: Option<u16>) -> String {
+    let mut out = String::new();
+    hanging(&mut out, "", text, width);
+    out
+}
+
 /// Names the first few partitions, and counts the others.
 pub fn listed(partitions: &[String]) -> String {
     match partitions.split_at_checked(MAX_NAMED) {
@@ -65,12 +72,10 @@ pub fn listed(partitions: &[String]) -> String {
 /// Names the nodes that did not respond, and says what is missing for that reason. Empty if all nodes
 /// answered.
 pub fn missing(nodes: &[i32], what: &str, width: Option<u16>) -> String {
-    let mut out = String::new();
-    if !nodes.is_empty() {
-        out.push('\n');
-        hanging(&mut out, "", &format!("Nodes that did not respond: {}; {what}", ids(nodes)), width);
+    if nodes.is_empty() {
+        return String::new();
     }
-    out
+    "\n".to_owned() + &wrapped(&format!("Nodes that did not respond: {}; {what}", ids(nodes)), width)
 }
 
 /// Like [`missing`]. If all nodes have responded, it mentions the partitions that none of them has reported.

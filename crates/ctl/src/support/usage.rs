@@ -6,10 +6,9 @@ use chronik_admin_types::v1::{Endpoint, ObjectUsage, SecretClient, UsageList};
 use chronik_common::admin::AdminClient;
 use chronik_tui::texts;
 pub(crate) use chronik_tui::texts::largest_unit;
-use chronik_util::screen::hanging;
 use serde::Serialize;
 
-use super::table::{known, render, text};
+use super::table::{known, render, text, wrapped};
 use super::time;
 
 /// Selects one of the times of an object.
@@ -102,10 +101,7 @@ impl LastUses {
     /// Renders the warning for all objects. Empty if the records are complete.
     pub(crate) fn caveat(&self, width: Option<u16>) -> String {
         let names: Vec<_> = self.report.objects.keys().map(String::as_str).collect();
-        let Some(warning) = self.warning(&names) else { return String::new() };
-        let mut out = "\n".to_owned();
-        hanging(&mut out, "", &warning, width);
-        out
+        self.warning(&names).map(|warning| format!("\n{}", wrapped(&warning, width))).unwrap_or_default()
     }
 
     /// Renders the clients of a user or key, and the [caveat](Self::caveat).

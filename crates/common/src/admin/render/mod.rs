@@ -30,7 +30,7 @@ pub fn ids(ids: &[i32]) -> String {
 }
 
 /// Adds what blocks an operation, below a heading. Adds nothing if nothing does.
-fn blockers(out: &mut String, heading: &str, blocked_on: &[BlockedOn]) {
+pub fn blockers(out: &mut String, heading: &str, blocked_on: &[BlockedOn]) {
     /// The most blockers that a node lists.
     const MAX_BLOCKERS: usize = 50;
     if !blocked_on.is_empty() {

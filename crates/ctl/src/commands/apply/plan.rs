@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use chronik_acl::{Binding, Permission, host_text};
+use chronik_acl::{Binding, Permission};
 use chronik_admin_types::v1::{
     ChangedValue, DependantList, DependantsRequest, Hazards, QuotaEntity, TopicAlteration, TopicAnswer,
     quota_entity_text, streams_application_ids,
@@ -19,6 +19,7 @@ use serde::Serialize;
 use super::file::File;
 use super::state::{State, Topic};
 use crate::support::effect;
+use crate::support::rule_warnings::normalized;
 
 /// What to request of the cluster.
 #[derive(Debug, Clone, PartialEq)]
@@ -225,8 +226,10 @@ impl Plan {
             plan.members(wanted, found, Step::CreateUser, Step::DeleteUser);
         }
         if let (Some(wanted), Some(found)) = (&wanted.acls, &cluster.acls) {
-            // Kafka clients can store an entry in a spelling that the admin API would change.
-            let stored = |acl: &Binding| if found.contains(acl) { acl.clone() } else { normalized(acl) };
+            // Kafka clients can store an entry in a spelling that the admin API would change. Any other entry is
+            // spelled as that API stores it, or every run would create it again.
+            let stored =
+                |acl: &Binding| if found.contains(acl) { acl.clone() } else { normalized(acl.clone()) };
             plan.members(&wanted.iter().map(stored).collect(), found, Step::CreateAcl, Step::DeleteAcl);
         }
         if let (Some(wanted), Some(found)) = (&wanted.quotas, &cluster.quotas) {
@@ -465,18 +468,4 @@ fn value<T: Display>(name: &str, old: Option<T>, new: Option<T>) -> ChangedValue
         old: old.map(|old| old.to_string()),
         new: new.map(|new| new.to_string()),
     }
-}
-
-/// Spells an entry as the admin API stores it. Otherwise every run would create it again.
-fn normalized(acl: &Binding) -> Binding {
-    let mut acl = acl.clone();
-    if let Some((kind, name)) = acl.principal.split_once(':')
-        && kind.eq_ignore_ascii_case("User")
-    {
-        acl.principal = format!("User:{name}");
-    }
-    if let Ok(address) = acl.host.trim_matches(['[', ']']).parse() {
-        acl.host = host_text(address);
-    }
-    acl
 }

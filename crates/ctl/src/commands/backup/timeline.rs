@@ -4,11 +4,11 @@ use chronik_admin_types::v1::{
     ABANDON_TIMELINE, ChangedTimeline, CopyRole, LIFT_FENCE, RESUME_ARCHIVING, TimelineRequest,
 };
 use chronik_common::admin::command::{CommandError, Report};
-use chronik_util::screen::hanging;
 use clap::Args;
 
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::wrapped;
 
 const ABANDON_WARNING: &str = "Warning: purges erase topics in an abandoned timeline at once.";
 
@@ -102,10 +102,6 @@ fn request(change: &ChangeArgs) -> TimelineRequest {
 }
 
 fn report(call: &Call<'_>, response: &ChangedTimeline, text: &str) -> Result<Report, CommandError> {
-    let shown = |width| {
-        let mut out = String::new();
-        hanging(&mut out, "", text, width);
-        out
-    };
+    let shown = |width| wrapped(text, width);
     call.report("ChangedTimeline", response, shown, || vec![response.timeline.clone()])
 }

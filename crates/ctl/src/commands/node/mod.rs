@@ -10,10 +10,10 @@ pub(crate) mod settings;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, NodeView, UNDRAIN_NODE};
-use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{
     AddNodeArgs, CommandError, INTERRUPTED, RemoveNodeArgs, Report, TIMED_OUT, node_id,
 };
+use chronik_common::admin::{AdminClient, blockers};
 use chronik_util::input::seconds;
 use chronik_util::screen::line;
 use chronik_util::units::{bytes, count, duration, grouped};
@@ -115,8 +115,7 @@ pub struct UndrainArgs {
 
 /// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
 const BLOCKED: u8 = 10;
-/// The most partitions that a node lists as blocking a drain.
-const MAX_BLOCKERS: usize = 50;
+
 /// The pause between two checks of what a node still leads.
 const POLL: Duration = Duration::from_millis(500);
 
@@ -313,15 +312,7 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
     if *moves_total > moves.len() as u64 && !moves.is_empty() {
         line(&mut out, format_args!("  and {} more", grouped(moves_total - moves.len() as u64)));
     }
-    if !blocked_on.is_empty() {
-        out += "\nCannot be moved:\n";
-    }
-    for blocker in blocked_on {
-        line(&mut out, format_args!("  {}: {}", blocker.object, blocker.reason));
-    }
-    if blocked_on.len() >= MAX_BLOCKERS {
-        out += "  and possibly more\n";
-    }
+    blockers(&mut out, "Cannot be moved", blocked_on);
     out
 }
 

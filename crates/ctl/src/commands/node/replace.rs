@@ -13,13 +13,14 @@ use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::HostPort;
 use chronik_util::input::seconds;
-use chronik_util::screen::{hanging, width};
+use chronik_util::screen::width;
 use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::table::wrapped;
 use crate::support::waiting::{follow, retried};
 
 /// The exit code if a partition cannot be rebuilt from its other replicas.
@@ -226,8 +227,6 @@ impl ReplaceArgs {
             _ if is_plan => format!("Would wait for the rebuild of {replicas} of node {id}."),
             _ => format!("Node {id} is not replaced yet: {replicas} left. Repeat the command to continue."),
         };
-        let mut out = String::new();
-        hanging(&mut out, "", &text, width);
-        out
+        wrapped(&text, width)
     }
 }
