@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 use std::sync::{Arc, Mutex};
 
 use chronik_common::admin::AdminClient;
-use chronik_tui::act::{Act, Acts};
+use chronik_tui::act::Act;
 
 /// A node that gives these answers in turn, and then repeats the last one.
 struct FakeNode {
@@ -491,14 +491,14 @@ async fn the_dashboard_sends_the_same_request_as_its_command() {
         command.run_ctl(&arguments);
         let key = "correct-horse".parse().unwrap();
         let client = AdminClient::new(vec![dashboard.url.parse().unwrap()], Some(key)).unwrap();
-        let refused = Acts::perform(&client, act.clone()).await.unwrap_err();
+        let refused = act.perform(&client).await.unwrap_err();
         assert!(refused.contains("the detail"), "{line}: {refused}");
         let first_request = |node: &FakeNode| without_reason(node.requests().first().unwrap());
         assert_eq!(first_request(&dashboard), first_request(&command), "{line}");
 
         // The plan of a cancellation is only what it would stop.
         if !matches!(act, Act::CancelOperation(_)) {
-            Acts::plan(&client, act).await.unwrap_err();
+            act.plan(&client).await.unwrap_err();
             let dry_run = without_reason(&dashboard.requests()[1]);
             assert_eq!(
                 dry_run,

@@ -8,7 +8,6 @@ use chronik_admin_types::v1::{
 use chronik_admin_types::{CancelRequest, OperationView, RemoveNodeRequest};
 use chronik_common::admin::{AdminClient, AdminError, ids, render_plan};
 use chronik_util::CommandLine;
-use futures::future::{BoxFuture, FutureExt};
 use serde::{Deserialize, Serialize};
 
 use crate::event::{QueryResult, Question, TopicReport, Unlisted, UserReport};
@@ -83,67 +82,44 @@ impl Act {
             Self::CancelOperation(id) => format!("Cancel operation {id}"),
         }
     }
-}
 
-/// Executes cluster changes and queries.
-pub trait Acts: Send + Sync {
     /// Returns what the change would do, one line each. Changes nothing.
-    fn plan(&self, act: Act) -> BoxFuture<'_, Result<Vec<String>, String>>;
+    pub async fn plan(&self, client: &AdminClient) -> Result<Vec<String>, String> {
+        if let Self::CancelOperation(id) = self {
+            // A cancellation has no dry run: what it would stop is the plan.
+            let operation = client.fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[]).await;
+            return Ok(stopped(&operation.map_err(|error| error.to_string())?));
+        }
+        carry_out(client, self, true).await
+    }
+
     /// Makes the change, and returns its outcome.
-    fn perform(&self, act: Act) -> BoxFuture<'_, Result<String, String>>;
-    /// Runs a query about the selection; `None` if no result is available now.
-    fn query(&self, question: Question) -> BoxFuture<'_, Option<QueryResult>>;
+    pub async fn perform(&self, client: &AdminClient) -> Result<String, String> {
+        let lines = carry_out(client, self, false).await?;
+        Ok(lines.into_iter().next().unwrap_or_else(|| self.title()))
+    }
 }
 
-impl Acts for AdminClient {
-    fn plan(&self, act: Act) -> BoxFuture<'_, Result<Vec<String>, String>> {
-        async move {
-            if let Act::CancelOperation(id) = act {
-                // A cancellation has no dry run: what it would stop is the plan.
-                let operation = self
-                    .fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[])
-                    .await
-                    .map_err(|error| error.to_string())?;
-                return Ok(stopped(&operation));
-            }
-            carry_out(self, &act, true).await
+/// Runs a query about the selection; `None` if no result is available now.
+pub(crate) async fn query(client: &AdminClient, question: Question) -> Option<QueryResult> {
+    Some(match question {
+        Question::Group(name) => {
+            QueryResult::Group(Box::new(client.fetch(&DESCRIBE_GROUP, [&name], &[]).await.ok()?))
         }
-        .boxed()
-    }
-
-    fn perform(&self, act: Act) -> BoxFuture<'_, Result<String, String>> {
-        async move {
-            let lines = carry_out(self, &act, false).await?;
-            Ok(lines.into_iter().next().unwrap_or_else(|| act.title()))
+        Question::CanStop(node) => {
+            QueryResult::CanStop(client.fetch(&CAN_STOP_NODE, [&node.to_string()], &[]).await.ok()?)
         }
-        .boxed()
-    }
-
-    fn query(&self, question: Question) -> BoxFuture<'_, Option<QueryResult>> {
-        async move {
-            match question {
-                Question::Group(name) => self
-                    .fetch(&DESCRIBE_GROUP, [&name], &[])
-                    .await
-                    .ok()
-                    .map(|group| QueryResult::Group(Box::new(group))),
-                Question::CanStop(node) => {
-                    self.fetch(&CAN_STOP_NODE, [&node.to_string()], &[]).await.ok().map(QueryResult::CanStop)
-                }
-                Question::Clients => Some(QueryResult::Clients(list_clients(self, None).await)),
-                Question::Users => Some(QueryResult::Users(Box::new(list_users(self).await))),
-                Question::Topic(topic) => {
-                    let (detail, clients) = tokio::join!(
-                        self.fetch(&DESCRIBE_TOPIC, [&topic], &[]),
-                        list_clients(self, Some(&topic))
-                    );
-                    let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
-                    Some(QueryResult::Topic(Box::new(TopicReport { topic, settings, clients })))
-                }
-            }
+        Question::Clients => QueryResult::Clients(list_clients(client, None).await),
+        Question::Users => QueryResult::Users(Box::new(list_users(client).await)),
+        Question::Topic(topic) => {
+            let (detail, clients) = tokio::join!(
+                client.fetch(&DESCRIBE_TOPIC, [&topic], &[]),
+                list_clients(client, Some(&topic))
+            );
+            let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
+            QueryResult::Topic(Box::new(TopicReport { topic, settings, clients }))
         }
-        .boxed()
-    }
+    })
 }
 
 /// The most clients that are polled. The nodes return those with a diagnosis first.

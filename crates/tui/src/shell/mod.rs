@@ -18,7 +18,7 @@ use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::Decoder;
 use tokio::sync::mpsc;
 
-use crate::act::Acts;
+use crate::act::query;
 use crate::draw::Theme;
 use crate::event::{Event, Link, Question};
 use crate::plain;
@@ -130,12 +130,11 @@ async fn interactive(
     sender: mpsc::Sender<Event>,
     mut receiver: mpsc::Receiver<Event>,
 ) -> Result<(), TopError> {
-    let acts = client.clone().map(|client| Arc::new(client) as Arc<dyn Acts>);
     let mut reader =
-        client.map(|client| records::Reader::new(client, options.decoder.clone(), sender.clone()));
+        client.clone().map(|client| records::Reader::new(client, options.decoder.clone(), sender.clone()));
     let mut recorder = Recorder::open(options.record.as_deref(), options.record_limit)?;
     let mut terminal = terminal::Screen::open(options.mouse).map_err(TopError::Terminal)?;
-    let keys = terminal::start(sender.clone(), if acts.is_some() { SECOND } else { FRAME });
+    let keys = terminal::start(sender.clone(), if client.is_some() { SECOND } else { FRAME });
     let mut dirty = true;
     let ended = loop {
         if dirty && receiver.is_empty() {
@@ -158,7 +157,7 @@ async fn interactive(
             break Ok(());
         }
         for action in actions {
-            match (action, &acts, &stage) {
+            match (action, &client, &stage) {
                 (Action::Copy(text), ..) => terminal::Screen::copy(text),
                 (Action::Read(request, seek), ..) => {
                     if let Some(reader) = &mut reader {
@@ -166,7 +165,7 @@ async fn interactive(
                     }
                 }
                 (Action::Strike(node), _, Some(stage)) => stage::strike(stage, node, sender.clone()),
-                (action, Some(acts), _) => network::act(acts, action, sender.clone()),
+                (action, Some(client), _) => network::act(client, action, sender.clone()),
                 (_, None, _) => {}
             }
         }
@@ -196,7 +195,7 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<Report, TopE
         _ => None,
     };
     if let Some(question) = question.filter(|_| options.replay.is_none())
-        && let Some(result) = Acts::query(client, question).await
+        && let Some(result) = query(client, question).await
     {
         state.on(Event::QueryFinished(result));
     }

@@ -1,12 +1,10 @@
 //! Receives events from the cluster, and sends it changes and queries.
 
-use std::sync::Arc;
-
 use chronik_common::admin::{AdminClient, AdminError, EventItem, StreamEvent, WatchItem};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
 
-use crate::act::Acts;
+use crate::act::query;
 use crate::event::{Event, Link};
 use crate::state::Action;
 
@@ -68,18 +66,18 @@ async fn journal(client: AdminClient, sender: Sender<Event>) {
 }
 
 /// Carries out an action that the reducer asks for. The outcome comes back as an event.
-pub(super) fn act(acts: &Arc<dyn Acts>, action: Action, sender: Sender<Event>) {
-    let acts = acts.clone();
+pub(super) fn act(client: &AdminClient, action: Action, sender: Sender<Event>) {
+    let client = client.clone();
     tokio::spawn(async move {
         let event = match action {
             // The shell executes these actions itself.
             Action::Quit | Action::Strike(_) | Action::Copy(_) | Action::Read(..) => return,
             Action::Plan(act) => {
-                let plan = acts.plan(act.clone()).await;
+                let plan = act.plan(&client).await;
                 Event::Planned(act, plan)
             }
-            Action::Perform(act) => Event::Done(acts.perform(act).await),
-            Action::Query(question) => match acts.query(question).await {
+            Action::Perform(act) => Event::Done(act.perform(&client).await),
+            Action::Query(question) => match query(&client, question).await {
                 Some(result) => Event::QueryFinished(result),
                 // The reducer asks again soon.
                 None => return,
