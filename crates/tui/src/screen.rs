@@ -8,7 +8,7 @@ use ratatui::style::{Color, Modifier, Style};
 use strum::IntoEnumIterator;
 
 use crate::details::{self, Detail};
-use crate::draw::layout::{Band, Want, column, layout, renamed, whole};
+use crate::draw::layout::{Band, Column, column, layout, least_rows, renamed, whole};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::table::{Table, row_at};
@@ -240,8 +240,7 @@ struct Rows {
 /// charts are left out first.
 fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
     let (columns, rows) = (body.width, body.height);
-    let one =
-        |share, panel: Place, (least, best): (u16, u16)| column(share, vec![Want { panel, least, best }]);
+    let one = |share, panel: Place, (least, best): (u16, u16)| Column { share, panel, least, best };
     let mut bands = Vec::new();
     if let Some((least, best)) = todo::want(look, columns, rows) {
         bands.push(whole(Place::ToDo, least, best.min(most.todo)));
@@ -274,8 +273,7 @@ fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
         curves.push(Chart::Flush);
         lists.splice(0..0, busiest::want(look).map(|want| list(8, Place::Busiest, want)));
     }
-    let least = |band: &Band<Place>| band.iter().map(|column| column.panels[0].least).max().unwrap_or(0);
-    let taken: u16 = bands.iter().chain([&lists]).map(least).sum();
+    let taken: u16 = bands.iter().chain([&lists]).map(least_rows).sum();
     bands.push(match rows.saturating_sub(taken) {
         5.. => curves.into_iter().map(|which| one(1, Place::Chart(which), (5, most.charts))).collect(),
         3.. => whole(Place::Sparks, 3, 3),

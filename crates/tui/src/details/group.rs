@@ -15,7 +15,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Line;
 
 use crate::draw::bars::bars;
-use crate::draw::layout::{Band, Want, column, whole};
+use crate::draw::layout::{Band, column, pair, whole};
 use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
@@ -49,18 +49,14 @@ fn get(look: Look<'_>, index: usize) -> Option<(&GroupSummary, Option<&GroupInfo
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some((group, detail)) = get(look, index) else { return Vec::new() };
     let said = 1 + height(&culprit(look, group, detail), width);
-    let unread = Want { panel: Part::Unread, least: 5, best: 9 };
-    let lag = Want { panel: Part::Lag, least: 5, best: 9 };
+    let unread = column(Part::Unread, 5, 9);
+    let lag = column(Part::Lag, 5, 9);
     let mut bands = vec![whole(Part::Culprit, said, said)];
     if let Some(share) = detail.and_then(|detail| detail.share.as_ref()) {
         let ranges = share.partitions.iter().map(|one| one.in_flight.len()).sum::<usize>().min(10) as u16;
         bands.push(whole(Part::InFlight, 2 + ranges.min(2), 2 + ranges));
     }
-    match (detail, width) {
-        (None, _) => bands.push(vec![column(1, vec![lag])]),
-        (Some(_), 100..) => bands.push(vec![column(1, vec![unread]), column(1, vec![lag])]),
-        (Some(_), _) => bands.extend([vec![column(1, vec![unread])], vec![column(1, vec![lag])]]),
-    }
+    bands.extend(if detail.is_some() { pair(width, unread, lag) } else { vec![vec![lag]] });
     if let Some(detail) = detail {
         let members = detail.members_detail.len() as u16;
         bands.push(whole(Part::Members, 2 + members.min(2), 2 + members.max(1)));

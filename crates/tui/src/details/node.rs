@@ -7,7 +7,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::ranking::{self, By};
-use crate::draw::layout::{Band, Want, column, whole};
+use crate::draw::layout::{Band, column, pair, whole};
 use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
@@ -42,7 +42,7 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let Some(node) = get(look, index) else { return Vec::new() };
     let mut bands = vec![whole(Part::Name, 1, 1)];
     let curves = [Curved::Cpu, Curved::Flush, Curved::Disk, Curved::Written];
-    let curve = |curve| column(1, vec![Want { panel: Part::Hour(curve), least: 5, best: 8 }]);
+    let curve = |curve| column(Part::Hour(curve), 5, 8);
     let beside = if width >= 100 { 4 } else { 2 };
     // If there is not room for everything, people need this most: it is what they ask before a restart.
     let stop = 1 + height(&stopping(look, node), width);
@@ -51,12 +51,8 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     bands.extend(curves.chunks(beside).map(|some| some.iter().copied().map(curve).collect()));
     bands.insert(at, stop);
     let rows = 1 + (node.replicas as u16).clamp(1, ranking::MOST);
-    let ranking = |by| column(1, vec![Want { panel: Part::Ranking(by), least: rows.min(3), best: rows }]);
-    if width >= 100 {
-        bands.push(vec![ranking(By::Load), ranking(By::Size)]);
-    } else {
-        bands.extend([vec![ranking(By::Load)], vec![ranking(By::Size)]]);
-    }
+    let ranking = |by| column(Part::Ranking(by), rows.min(3), rows);
+    bands.extend(pair(width, ranking(By::Load), ranking(By::Size)));
     bands
 }
 

@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use super::changes;
-use crate::draw::layout::{Band, Want, column, whole};
+use crate::draw::layout::{Band, column, whole};
 use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::meter::meter;
 use crate::draw::rule::rule;
@@ -41,16 +41,16 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let Some(view) = get(look, index) else { return Vec::new() };
     let replicas = 1 + (view.replicas.len() + view.read_replicas().count()) as u16;
     let mut bands = vec![whole(Part::Replicas, replicas.min(4), replicas)];
-    let behind = Want { panel: Part::Behind, least: 5, best: 9 };
+    let behind = column(Part::Behind, 5, 9);
     let rows = 2 + look.data.nodes().len() as u16;
-    let topic = Want { panel: Part::Topic, least: rows, best: rows };
+    let topic = column(Part::Topic, rows, rows);
     let fits = |columns| ReplicaGrid::of_topic(look.data, &view.topic, columns).is_some();
     if fits(width / 2 - 2) {
-        bands.push(vec![column(1, vec![behind]), column(1, vec![topic])]);
+        bands.push(vec![behind, topic]);
     } else {
-        bands.push(vec![column(1, vec![behind])]);
+        bands.push(vec![behind]);
         if fits(width) {
-            bands.push(vec![column(1, vec![topic])]);
+            bands.push(vec![topic]);
         }
     }
     bands.push(changes::band(Part::Changed, &changes::of_partition(look, view)));

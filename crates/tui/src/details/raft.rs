@@ -8,7 +8,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::changes;
-use crate::draw::layout::{Band, Want, column, whole};
+use crate::draw::layout::{Band, column, pair, whole};
 use crate::draw::lines::{Curve, Frame, chart};
 use crate::draw::meter::meter;
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
@@ -37,14 +37,10 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let Some(group) = look.data.model.raft_group(index) else { return Vec::new() };
     let log = 3 + group.followers.len() as u16;
     let majority = 1 + height(&majority(look, group), width / 2 - 2);
-    let majority = Want { panel: Part::Majority, least: majority, best: majority };
-    let commit = Want { panel: Part::Commit, least: 5, best: 8 };
+    let majority = column(Part::Majority, majority, majority);
+    let commit = column(Part::Commit, 5, 8);
     let mut bands = vec![whole(Part::Log, log, log)];
-    if width >= 100 {
-        bands.push(vec![column(1, vec![majority]), column(1, vec![commit])]);
-    } else {
-        bands.extend([vec![column(1, vec![majority])], vec![column(1, vec![commit])]]);
-    }
+    bands.extend(pair(width, majority, commit));
     bands.push(changes::band(Part::Changed, &happened(look, group)));
     bands
 }

@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 
 use super::ranking::{self, By};
 use super::{changes, partition, topic_use};
-use crate::draw::layout::{Band, Want, column, whole};
+use crate::draw::layout::{Band, column, pair, whole};
 use crate::panels::Look;
 use crate::panels::replica_grid::ReplicaGrid;
 
@@ -28,15 +28,11 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     }
     if ReplicaGrid::of_topic(look.data, &topic.name, width).is_some() {
         let rows = 2 + look.data.nodes().len() as u16;
-        bands.push(vec![column(1, vec![Want { panel: Part::ReplicaGrid, least: rows, best: rows }])]);
+        bands.push(whole(Part::ReplicaGrid, rows, rows));
     }
     let rows = 1 + (topic.partitions as u16).clamp(1, ranking::MOST);
-    let ranking = |by| column(1, vec![Want { panel: Part::Ranking(by), least: rows.min(3), best: rows }]);
-    if width >= 100 {
-        bands.push(vec![ranking(By::Load), ranking(By::Size)]);
-    } else {
-        bands.extend([vec![ranking(By::Load)], vec![ranking(By::Size)]]);
-    }
+    let ranking = |by| column(Part::Ranking(by), rows.min(3), rows);
+    bands.extend(pair(width, ranking(By::Load), ranking(By::Size)));
     bands.push(changes::band(Part::Changed, &changes::of_topic(look, &topic.name)));
     bands
 }
