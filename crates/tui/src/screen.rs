@@ -29,13 +29,10 @@ const AIRY: u16 = 34;
 /// A place on the screen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Place {
-    ToDo,
-    Map,
+    Panel(Panel),
     Chart(Chart),
     Sparks,
     Nodes,
-    Behind,
-    Changed,
     Busiest,
     Gaps,
     Table,
@@ -100,27 +97,23 @@ fn body(state: &State, area: Rect) -> Rect {
     Rect { y: area.y + head, height: area.height.saturating_sub(head + foot), ..area }
 }
 
+/// Returns what is where in the terminal.
+fn current_places(state: &State) -> Vec<(Place, Rect)> {
+    places(Look::of(state), body(state, Rect::new(0, 0, state.size.0, state.size.1)))
+}
+
 /// Returns the place of the overview's map, if it is shown. The cursor moves in it.
 pub(crate) fn map_area(state: &State) -> Option<Rect> {
-    let area = Rect::new(0, 0, state.size.0, state.size.1);
-    let places = places(Look::of(state), body(state, area));
-    places.into_iter().find(|(place, _)| *place == Place::Map).map(|(_, rect)| rect)
+    current_places(state)
+        .into_iter()
+        .find(|(place, _)| *place == Place::Panel(Panel::Map))
+        .map(|(_, rect)| rect)
 }
 
 /// Returns the panels of the overview in which keys can move the cursor now.
 pub(crate) fn panels(state: &State) -> Vec<Panel> {
-    let area = Rect::new(0, 0, state.size.0, state.size.1);
-    let places = places(Look::of(state), body(state, area));
-    let is_there = |panel: &Panel| {
-        let place = match panel {
-            Panel::ToDo => Place::ToDo,
-            Panel::Map => Place::Map,
-            Panel::Behind => Place::Behind,
-            Panel::Changed => Place::Changed,
-        };
-        places.iter().any(|(other, _)| *other == place)
-    };
-    Panel::iter().filter(is_there).collect()
+    let places = current_places(state);
+    Panel::iter().filter(|panel| places.iter().any(|(place, _)| *place == Place::Panel(*panel))).collect()
 }
 
 /// What a click can hit.
@@ -141,36 +134,29 @@ pub(crate) fn hit(state: &State, (x, y): (u16, u16)) -> Option<Hit> {
         return None;
     }
     let look = Look::of(state);
-    let places = places(look, body(state, Rect::new(0, 0, state.size.0, state.size.1)));
-    let (place, area) = places.into_iter().find(|(_, area)| area.contains((x, y).into()))?;
+    let (place, area) = current_places(state).into_iter().find(|(_, area)| area.contains((x, y).into()))?;
     let table = Rect { y: area.y + 1, height: area.height - 1, ..area };
-    let row = |panel, row: Option<usize>| row.map(|row| Hit::Row(panel, row));
-    match place {
-        Place::Table => row(None, row_at(table, Some(state.selected()), state.listed.len(), y)),
-        Place::ToDo => row(Some(Panel::ToDo), todo::row_at(look, area, y)),
-        Place::Map => row(Some(Panel::Map), map::row_at(look, area, (x, y))),
-        Place::Behind => {
-            let (selected, rows) = (look.selected(Panel::Behind), look.listed(Panel::Behind).len());
-            row(Some(Panel::Behind), row_at(table, selected, rows, y))
+    let panel = match place {
+        Place::Table => {
+            return row_at(table, Some(state.selected()), state.listed.len(), y)
+                .map(|row| Hit::Row(None, row));
         }
-        Place::Changed => row(Some(Panel::Changed), changed::row_at(look, area, y)),
-        _ => None,
-    }
+        Place::Panel(panel) => panel,
+        _ => return None,
+    };
+    let row = match panel {
+        Panel::ToDo => todo::row_at(look, area, y),
+        Panel::Map => map::row_at(look, area, (x, y)),
+        Panel::Behind => row_at(table, look.selected(panel), look.listed(panel).len(), y),
+        Panel::Changed => changed::row_at(look, area, y),
+    };
+    Some(Hit::Row(Some(panel), row?))
 }
 
 /// Returns how many rows can be seen of the table, or of the panel that has the focus.
 pub(crate) fn page(state: &State) -> u16 {
-    let area = Rect::new(0, 0, state.size.0, state.size.1);
-    let has_focus = |place: &Place| match place {
-        Place::Table => true,
-        Place::ToDo => state.panel() == Panel::ToDo,
-        Place::Map => state.panel() == Panel::Map,
-        Place::Behind => state.panel() == Panel::Behind,
-        Place::Changed => state.panel() == Panel::Changed,
-        _ => false,
-    };
-    let places = places(Look::of(state), body(state, area));
-    let place = places.into_iter().find(|(place, _)| has_focus(place));
+    let focused = [Place::Table, Place::Panel(state.panel())];
+    let place = current_places(state).into_iter().find(|(place, _)| focused.contains(place));
     place.map_or(1, |(_, rect)| rect.height.saturating_sub(2).max(1))
 }
 
@@ -221,7 +207,8 @@ fn places(look: Look<'_>, body: Rect) -> Vec<(Place, Rect)> {
     let used = |panel, used: fn(Look<'_>, Rect) -> u16| {
         places.iter().find(|(place, _)| *place == panel).map_or(u16::MAX, |(_, rect)| used(look, *rect))
     };
-    (rows.todo, rows.map) = (used(Place::ToDo, todo::used), used(Place::Map, map::used));
+    (rows.todo, rows.map) =
+        (used(Place::Panel(Panel::ToDo), todo::used), used(Place::Panel(Panel::Map), map::used));
     let places = layout(body, gap, &overview(look, body, rows));
     // The charts take the rows that no list needs.
     rows.charts += body.bottom() - places.iter().map(|(_, rect)| rect.bottom()).max().unwrap_or(body.y);
@@ -243,10 +230,10 @@ fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
     let one = |share, panel: Place, (least, best): (u16, u16)| Column { share, panel, least, best };
     let mut bands = Vec::new();
     if let Some((least, best)) = todo::want(look, columns, rows) {
-        bands.push(whole(Place::ToDo, least, best.min(most.todo)));
+        bands.push(whole(Place::Panel(Panel::ToDo), least, best.min(most.todo)));
     }
     let (least, best) = map::want(look, columns);
-    bands.push(whole(Place::Map, least, best.min(most.map).max(least)));
+    bands.push(whole(Place::Panel(Panel::Map), least, best.min(most.map).max(least)));
     let nodes = nodes::want(look, rows).map(|want| vec![one(1, Place::Nodes, want)]);
     let (behind, changed) = (behind::want(look), changed::want(look));
     if columns < 100 {
@@ -256,8 +243,12 @@ fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
         // The table of nodes shows the current traffic.
         let has_sparks = columns >= 60 && (first.is_none() || rows >= 24);
         bands.extend(first);
-        bands.push(vec![one(1, Place::Behind, (behind.0, behind.1.min((rows / 4).max(behind.0))))]);
-        bands.push(vec![one(1, Place::Changed, (2, changed.1))]);
+        bands.push(vec![one(
+            1,
+            Place::Panel(Panel::Behind),
+            (behind.0, behind.1.min((rows / 4).max(behind.0))),
+        )]);
+        bands.push(vec![one(1, Place::Panel(Panel::Changed), (2, changed.1))]);
         bands.extend(has_sparks.then(|| whole(Place::Sparks, 3, 3)));
         bands.extend(last);
         return bands;
@@ -267,7 +258,8 @@ fn overview(look: Look<'_>, body: Rect, most: Rows) -> Vec<Band<Place>> {
     let list =
         |share, panel, (least, best): (u16, u16)| one(share, panel, (best.min(rows / 5).max(least), best));
     let changed = (changed.0, changed.1.min((rows / 4).max(behind.1)));
-    let mut lists = vec![list(13, Place::Behind, behind), list(10, Place::Changed, changed)];
+    let mut lists =
+        vec![list(13, Place::Panel(Panel::Behind), behind), list(10, Place::Panel(Panel::Changed), changed)];
     let mut curves = vec![Chart::Throughput, Chart::Produce];
     if columns >= 140 {
         curves.push(Chart::Flush);
@@ -313,13 +305,13 @@ fn table(look: Look<'_>, body: Rect, gap: u16) -> Vec<(Place, Rect)> {
 
 fn draw_place(look: Look<'_>, place: Place, buffer: &mut Buffer, area: Rect) {
     match place {
-        Place::ToDo => todo::draw(look, buffer, area),
-        Place::Map => map::draw(look, buffer, area),
+        Place::Panel(Panel::ToDo) => todo::draw(look, buffer, area),
+        Place::Panel(Panel::Map) => map::draw(look, buffer, area),
         Place::Chart(which) => charts::draw(look, which, buffer, area),
         Place::Sparks => charts::sparks(look, buffer, area),
         Place::Nodes => nodes::draw(look, buffer, area),
-        Place::Behind => behind::draw(look, buffer, area),
-        Place::Changed => changed::draw(look, buffer, area),
+        Place::Panel(Panel::Behind) => behind::draw(look, buffer, area),
+        Place::Panel(Panel::Changed) => changed::draw(look, buffer, area),
         Place::Busiest => busiest::draw(look, buffer, area),
         Place::Gaps => paragraphs(buffer, area, &gaps(look.state)),
         Place::Table => draw_table(look, buffer, area),

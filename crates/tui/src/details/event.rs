@@ -10,7 +10,7 @@ use crate::draw::layout::{Band, whole};
 use crate::draw::lines::clock;
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
-use crate::draw::theme::{ACCENT, DIM, INK, WARNING};
+use crate::draw::theme::{ACCENT, DIM, WARNING};
 use crate::panels::Look;
 use crate::views::events::is_fault;
 
@@ -31,12 +31,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, buffer: &mut Buffer, area: Rect
 fn description(look: Look<'_>, event: &Event) -> Vec<Paragraph> {
     let events = &look.data.journal.events;
     let line = |other: &Event| format!("{}  {}", clock(other.at_ms), other.message);
-    let said = |mark, marked, text: String| Paragraph {
-        mark,
-        marked,
-        text: visible(&text).into_owned(),
-        style: INK,
-    };
+    let said = |mark, marked, text: String| Paragraph::new(mark, marked, &text);
     let mark = if is_fault(event) { "!" } else { "" };
     let mut all = vec![said(mark, WARNING, event.message.clone())];
     if let Some(by) = &event.by {

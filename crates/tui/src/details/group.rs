@@ -21,7 +21,7 @@ use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::table::{cell, shorten_cells};
 use crate::draw::text::write;
-use crate::draw::theme::{ACCENT, DIM, GOOD, INK, WARNING};
+use crate::draw::theme::{ACCENT, DIM, GOOD, WARNING};
 use crate::draw::unit::Unit;
 use crate::panels::{Look, charts};
 use crate::views::known;
@@ -106,12 +106,7 @@ fn worst(detail: &GroupInfo) -> Option<&GroupPartition> {
 
 /// Says what holds the group up, if anything does.
 fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> Vec<Paragraph> {
-    let said = |mark, marked, text: String| Paragraph {
-        mark,
-        marked,
-        text: visible(&text).into_owned(),
-        style: INK,
-    };
+    let said = |mark, marked, text: String| Paragraph::new(mark, marked, &text);
     if let Some(problem) =
         detail.and_then(|it| it.streams.as_ref()?.problem.as_ref()).filter(|_| group.members > 0)
     {
@@ -192,14 +187,8 @@ fn lag(look: Look<'_>, group: &GroupSummary, buffer: &mut Buffer, area: Rect) {
     let series = data.past.numbers.group(&group.group);
     let window = charts::recent(data, series);
     let values = |parts| series.map(|series| series.window(window, parts)).unwrap_or_default();
-    let frame = Frame {
-        title: "lag (records)",
-        window,
-        mark: charts::mark(data),
-        has_axis: true,
-        at_least: 10.0,
-        unit: Unit::Plain,
-    };
+    let frame =
+        Frame { title: "lag (records)", window, mark: charts::mark(data), at_least: 10.0, unit: Unit::Plain };
     let now = group.lag.map(|lag| lag as f64);
     chart(buffer, area, frame, &[Curve { now, ..Curve::of("", ACCENT, &values) }]);
 }

@@ -108,7 +108,7 @@ fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, are
         let values = series.map(|series| series.window(window, parts));
         values.unwrap_or_default().into_iter().map(|value| value.map(|value| value * scale)).collect()
     };
-    let frame = Frame { title, window, mark: charts::mark(data), has_axis: true, at_least, unit };
+    let frame = Frame { title, window, mark: charts::mark(data), at_least, unit };
     // The last part of the curve can stand for ten seconds or more, and has the largest value of that time, not the
     // present one.
     let now = series.and_then(|series| series.at(data.now_ms)).map(|value| value * scale);

@@ -2,7 +2,6 @@
 
 use chronik_admin_types::OperationView;
 use chronik_common::admin::ids;
-use chronik_util::screen::visible;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -11,7 +10,7 @@ use crate::draw::layout::{Band, whole};
 use crate::draw::lines::clock;
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
-use crate::draw::theme::{ACCENT, DIM, INK, WARNING};
+use crate::draw::theme::{ACCENT, DIM, WARNING};
 use crate::panels::Look;
 use crate::views::operations::{sentence, title};
 
@@ -37,12 +36,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, buffer: &mut Buffer, area: Rect
 }
 
 fn description(operation: &OperationView) -> Vec<Paragraph> {
-    let said = |mark, marked, text: String| Paragraph {
-        mark,
-        marked,
-        text: visible(&text).into_owned(),
-        style: INK,
-    };
+    let said = |mark, marked, text: String| Paragraph::new(mark, marked, &text);
     let mut all = vec![said(">", ACCENT, sentence(operation))];
     if !operation.message.is_empty() {
         all.push(said("", DIM, operation.message.clone()));

@@ -110,10 +110,9 @@ fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rec
 }
 
 fn role(data: Data<'_>, view: &PartitionView, id: i32) -> (&'static str, Style) {
-    let is_up = data.nodes().iter().any(|node| node.node_id == id && node.alive);
     match () {
         () if view.leader == Some(id) => ("leader", GOOD),
-        () if !is_up => ("DOWN", BAD_CHIP),
+        () if !data.is_up(id) => ("DOWN", BAD_CHIP),
         () if view.isr.contains(&id) => ("in sync", INK),
         () if !view.replicas.contains(&id) => ("read-only", INK),
         () => ("! lagging", WARNING),
@@ -165,7 +164,6 @@ fn behind(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rect)
         title: "max follower lag",
         window,
         mark: charts::mark(data),
-        has_axis: true,
         at_least: BEHIND_BYTES as f64,
         unit: Unit::Bytes,
     };

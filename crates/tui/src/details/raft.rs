@@ -89,7 +89,7 @@ fn log(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
     };
     row(buffer, area.y + 1, group.leader, ("leads", GOOD), 0, &format!("to {}", grouped(group.last_index)));
     for (y, follower) in (area.y + 2..area.bottom() - 1).zip(&group.followers) {
-        let is_up = look.data.nodes().iter().any(|node| node.node_id == follower.node_id && node.alive);
+        let is_up = look.data.is_up(follower.node_id);
         let (role, text) = match lacks(follower) {
             0 if !is_up => (("DOWN", BAD_CHIP), "not replicating".to_owned()),
             _ if !is_up => (("DOWN", BAD_CHIP), format!("-{}", grouped(lacks(follower)))),
@@ -112,14 +112,13 @@ fn log(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
 
 /// Says which nodes can stop without stopping the group.
 fn majority(look: Look<'_>, group: &RaftView) -> Vec<Paragraph> {
-    let is_up = |id: i32| look.data.nodes().iter().any(|node| node.node_id == id && node.alive);
     let mut voters: Vec<i32> =
         group.followers.iter().filter(|other| other.votes).map(|other| other.node_id).collect();
     voters.push(group.leader);
     let needed = voters.len() / 2 + 1;
     let is_behind = |id: &i32| group.followers.iter().any(|other| other.node_id == *id && lacks(other) > 0);
     let (late, ready): (Vec<i32>, Vec<i32>) =
-        voters.iter().copied().filter(|id| is_up(*id)).partition(is_behind);
+        voters.iter().copied().filter(|id| look.data.is_up(*id)).partition(is_behind);
     let counted = format!("{} voters, quorum {needed}, {} caught up.", voters.len(), ready.len());
     let until =
         if late.is_empty() { String::new() } else { format!(" until node {} has caught up", either(late)) };
@@ -167,13 +166,6 @@ fn commit(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
         values.into_iter().map(|value| value.map(|us| us / 1000.0)).collect()
     };
     let title = format!("commit latency on node {}, ms", group.leader);
-    let frame = Frame {
-        title: &title,
-        window,
-        mark: charts::mark(data),
-        has_axis: true,
-        at_least: 1.0,
-        unit: Unit::Plain,
-    };
+    let frame = Frame { title: &title, window, mark: charts::mark(data), at_least: 1.0, unit: Unit::Plain };
     chart(buffer, area, frame, &[Curve::of("p99", ACCENT, &values)]);
 }

@@ -45,17 +45,15 @@ pub struct Frame<'a> {
     pub window: (i64, i64),
     /// The moment from which on something has been wrong.
     pub mark: Option<i64>,
-    /// Whether the last row shows the times.
-    pub has_axis: bool,
     /// The scale goes up to this value at least.
     pub at_least: f64,
     /// The unit of the values.
     pub unit: Unit,
 }
 
-/// Draws the rule, the curves and, if asked for, the times.
+/// Draws the rule, the curves and the times.
 pub fn chart(buffer: &mut Buffer, area: Rect, frame: Frame<'_>, curves: &[Curve<'_>]) {
-    let rows = area.height.saturating_sub(1 + u16::from(frame.has_axis));
+    let rows = area.height.saturating_sub(2);
     // Room for the longest name and the longest number.
     let label = curves.iter().map(|curve| width(curve.name)).max().unwrap_or(0) + 1 + frame.unit.width();
     let columns = (area.width as usize).saturating_sub(label + 1);
@@ -91,9 +89,7 @@ pub fn chart(buffer: &mut Buffer, area: Rect, frame: Frame<'_>, curves: &[Curve<
         let text = format!("{} {value:>width$}", curve.name, width = frame.unit.width());
         write(buffer, plot.right() + 1, y, area.right().saturating_sub(plot.right() + 1), &text, curve.style);
     }
-    if frame.has_axis {
-        axis(buffer, Rect { y: plot.bottom(), height: 1, ..plot }, frame);
-    }
+    axis(buffer, Rect { y: plot.bottom(), height: 1, ..plot }, frame);
 }
 
 /// Draws the dots of a curve. Each of them is joined to the one before, so that no peak is lost.
@@ -198,14 +194,7 @@ mod tests {
         let values = |points: usize| {
             (0..points).map(|point| values[point * values.len() / points]).collect::<Vec<_>>()
         };
-        let frame = Frame {
-            title: "in, MiB/s",
-            window: (0, 60_000),
-            mark,
-            has_axis: true,
-            at_least: 0.0,
-            unit: Unit::Plain,
-        };
+        let frame = Frame { title: "in, MiB/s", window: (0, 60_000), mark, at_least: 0.0, unit: Unit::Plain };
         chart(&mut buffer, area, frame, &[Curve::of("in", BOLD, &values)]);
         let rows = buffer.content.chunks(34).map(|row| row.iter().map(Cell::symbol).collect::<String>());
         rows.map(|row| row.trim_end().to_owned()).collect::<Vec<_>>().join("\n")
@@ -223,7 +212,7 @@ mod tests {
         let mut buffer = Buffer::empty(area);
         let values = |points| vec![Some(46_080.0); points];
         let unit = Unit::BytesPerSecond;
-        let frame = Frame { title: "", window: (0, 1), mark: None, has_axis: true, at_least: 0.0, unit };
+        let frame = Frame { title: "", window: (0, 1), mark: None, at_least: 0.0, unit };
         chart(&mut buffer, area, frame, &[Curve::of("in", BOLD, &values), Curve::of("out", BOLD, &values)]);
         let text: String = buffer.content.iter().map(Cell::symbol).collect();
         assert!(text.contains("in  45 KiB/s") && text.contains("out  45 KiB/s"), "{text}");

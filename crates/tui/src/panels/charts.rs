@@ -83,8 +83,7 @@ pub(crate) fn draw(look: Look<'_>, which: Chart, buffer: &mut Buffer, area: Rect
     let window = window(data);
     let total = |measure| move |parts| data.past.numbers.total(measure, window, parts);
     let worst = |measure| move |parts| scaled(data.past.numbers.worst(measure, window, parts), 1000.0);
-    let frame =
-        |title, at_least, unit| Frame { title, window, mark: mark(data), has_axis: true, at_least, unit };
+    let frame = |title, at_least, unit| Frame { title, window, mark: mark(data), at_least, unit };
     match which {
         Chart::Throughput => {
             let (read, written) = (total(Measure::BytesOut), total(Measure::BytesIn));

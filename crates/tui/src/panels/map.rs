@@ -186,13 +186,12 @@ fn note(data: Data<'_>, what: &str) -> String {
 fn visible<'a>(data: Data<'_>, lanes: &'a [Lane], shown: usize, partition: Option<usize>) -> Vec<&'a Lane> {
     let mut order: Vec<&Lane> = lanes.iter().collect();
     if shown < lanes.len() {
-        let is_up = |lane: &Lane| data.nodes().iter().any(|node| node.node_id == lane.node && node.alive);
         let worst = |lane: &Lane| lane.partitions.first().map(|index| data.model.map.marks[*index as usize]);
         let has_cursor =
             |lane: &Lane| partition.is_some_and(|index| lane.partitions.contains(&(index as u32)));
         order.sort_by_key(|lane| {
             let mark = worst(lane).filter(|mark| !mark.is_load());
-            (!has_cursor(lane), is_up(lane), std::cmp::Reverse(mark), lane.node)
+            (!has_cursor(lane), data.is_up(lane.node), std::cmp::Reverse(mark), lane.node)
         });
         order.truncate(shown);
         order.sort_by_key(|lane| lane.node);

@@ -10,18 +10,16 @@ use ratatui::text::{Line, Span};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::text::{put, write};
-use crate::draw::theme::{ACCENT, BOLD, DIM, INK, WARNING};
+use crate::draw::theme::{ACCENT, BOLD, DIM, WARNING};
 use crate::records::Seek;
 use crate::records::content::{Content, Row};
 use crate::records::pane::Pane;
 
 /// Returns the notes about the record, or why it could not be read.
 fn remarks(pane: &Pane) -> Vec<Paragraph> {
-    let remark =
-        |mark, marked, text: &str| Paragraph { mark, marked, text: visible(text).into_owned(), style: INK };
     match (&pane.error, &pane.found) {
-        (Some(error), _) => vec![remark("!", WARNING, &format!("Cannot read the record: {error}"))],
-        (None, Some(found)) => found.notes.iter().map(|note| remark("i", ACCENT, note)).collect(),
+        (Some(error), _) => vec![Paragraph::new("!", WARNING, &format!("Cannot read the record: {error}"))],
+        (None, Some(found)) => found.notes.iter().map(|note| Paragraph::new("i", ACCENT, note)).collect(),
         (None, None) => Vec::new(),
     }
 }

@@ -34,6 +34,11 @@ impl<'a> Data<'a> {
         self.model.cluster.as_ref().map_or(&[], |cluster| &cluster.nodes)
     }
 
+    /// Whether a node is known to be up.
+    pub fn is_up(self, id: i32) -> bool {
+        self.nodes().iter().any(|node| node.node_id == id && node.alive)
+    }
+
     /// Whether a node is known to be down.
     pub fn is_down(self, id: i32) -> bool {
         self.nodes().iter().any(|node| node.node_id == id && !node.alive)

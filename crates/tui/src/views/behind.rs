@@ -64,8 +64,7 @@ pub(crate) fn lacks(data: Data<'_>, node: i32) -> u64 {
 /// Returns when the replicas on a node will have caught up.
 pub(crate) fn node_pace(data: Data<'_>, node: i32) -> Pace {
     let lacks = lacks(data, node) as f64;
-    let is_up = data.nodes().iter().any(|other| other.node_id == node && other.alive);
-    if !is_up {
+    if !data.is_up(node) {
         return Pace::First("node is down");
     }
     let series = data.past.numbers.node(node, Measure::Behind);
