@@ -8,6 +8,7 @@ use clap::{Args, Subcommand};
 
 use super::follow::{show, watch};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use crate::admin::AdminClient;
 use crate::admin::render::{render_operation, render_operations};
 
 /// What `operation list` says if there is nothing to list.
@@ -90,57 +91,34 @@ impl OperationCommand {
     }
 
     pub(super) async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        match self {
-            Self::List(args) => args.run(session).await,
-            Self::Show(args) => args.run(session).await,
-            Self::Watch(args) => args.run(session).await,
-            Self::Cancel(args) => args.run(session).await,
+        let (client, common) = (session.client(self.common())?, self.common());
+        let view = match &self {
+            Self::List(_) => return list(&client, common, session).await,
+            Self::Show(ShowArgs { id, .. }) | Self::Watch(WatchArgs { id, .. }) => {
+                client.fetch_current(&DESCRIBE_OPERATION, [&id.to_string()], &[]).await?
+            }
+            Self::Cancel(CancelArgs { id, reason, .. }) => {
+                let request = CancelRequest { dry_run: false, reason: reason.clone() };
+                client.send(&CANCEL_OPERATION, [&id.to_string()], &request).await?
+            }
+        };
+        match &self {
+            Self::Watch(args) => watch(view, &client, args.timeout, common, session).await,
+            _ => show(view, common.output, render_operation),
         }
     }
 }
 
-impl ListArgs {
-    async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let operations = session.client(&self.common)?.fetch_current(&LIST_OPERATIONS, [], &[]).await?;
-        let table = |width| match &*operations.operations {
-            [] => session.next(NOTHING_MOVES, "rebalance --dry-run", &self.common),
-            _ => render_operations(&operations, now_ms(), width),
-        };
-        let ids = operations.operations.iter().filter_map(|operation| operation.operation_id);
-        present(self.common.output, "Operations", &operations, table, || {
-            ids.map(|id| id.to_string()).collect()
-        })
-    }
-}
-
-impl ShowArgs {
-    async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let view = session
-            .client(&self.common)?
-            .fetch_current(&DESCRIBE_OPERATION, [&self.id.to_string()], &[])
-            .await?;
-        show(view, self.common.output, render_operation)
-    }
-}
-
-impl WatchArgs {
-    async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = session.client(&self.common)?;
-        let view = client.fetch_current(&DESCRIBE_OPERATION, [&self.id.to_string()], &[]).await?;
-        watch(view, &client, self.timeout, &self.common, session).await
-    }
-}
-
-impl CancelArgs {
-    async fn run(self, session: &Session<'_>) -> Result<Report, CommandError> {
-        let client = session.client(&self.common)?;
-        let view = client
-            .send(
-                &CANCEL_OPERATION,
-                [&self.id.to_string()],
-                &CancelRequest { dry_run: false, reason: self.reason },
-            )
-            .await?;
-        show(view, self.common.output, render_operation)
-    }
+async fn list(
+    client: &AdminClient,
+    common: &CommonArgs,
+    session: &Session<'_>,
+) -> Result<Report, CommandError> {
+    let operations = client.fetch_current(&LIST_OPERATIONS, [], &[]).await?;
+    let table = |width| match &*operations.operations {
+        [] => session.next(NOTHING_MOVES, "rebalance --dry-run", common),
+        _ => render_operations(&operations, now_ms(), width),
+    };
+    let ids = operations.operations.iter().filter_map(|operation| operation.operation_id);
+    present(common.output, "Operations", &operations, table, || ids.map(|id| id.to_string()).collect())
 }
