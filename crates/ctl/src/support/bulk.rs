@@ -98,7 +98,7 @@ impl BulkChange<'_> {
             return self.report(call, &outcome, &format!("\nThis would {what}.{DRY_RUN}"));
         }
         if call.decides(self.change) {
-            call.note(&self.render(call, &outcome, width()));
+            call.note(&render(call, &outcome, width()));
             call.pass(self.change, &what, risk)?;
         }
         outcome.dry_run = false;
@@ -160,38 +160,38 @@ impl BulkChange<'_> {
         Ok((names, missing_nodes))
     }
 
-    /// Gives each name a line of its own, because a table could shorten it.
-    fn render(&self, call: &Call<'_>, outcome: &Outcome, width: Option<u16>) -> String {
-        let mut out = String::new();
-        for object in &outcome.objects {
-            let state = match &object.error {
-                Some(error) => format!("error: {error}"),
-                None if outcome.dry_run => object.plan.clone(),
-                None if object.changed => format!("done: {}", object.plan),
-                None => "not attempted".to_owned(),
-            };
-            line(&mut out, format_args!("{}", object.name));
-            hanging(&mut out, "  ", &state, width);
-            for id in &object.undo_ids {
-                let undo = call.command(&format!("undo {id}"));
-                line(&mut out, format_args!("  to undo: {undo}"));
-            }
-        }
-        out + &missing_groups(&outcome.missing_nodes, width)
-    }
-
     fn report(&self, call: &Call<'_>, outcome: &Outcome, end: &str) -> Result<Report, CommandError> {
         let names = || {
             if outcome.has_failed() {
-                call.note(&(self.render(call, outcome, width()) + end));
+                call.note(&(render(call, outcome, width()) + end));
             }
             let listed = outcome.objects.iter().filter(|object| object.changed || self.change.dry_run);
             listed.map(|object| object.name.clone()).collect()
         };
-        let table = |width| self.render(call, outcome, width) + end;
+        let table = |width| render(call, outcome, width) + end;
         let report = call.report("BulkChange", outcome, table, names)?;
         Ok(report.with_exit_code(outcome.has_failed().into()))
     }
+}
+
+/// Gives each name a line of its own, because a table could shorten it.
+fn render(call: &Call<'_>, outcome: &Outcome, width: Option<u16>) -> String {
+    let mut out = String::new();
+    for object in &outcome.objects {
+        let state = match &object.error {
+            Some(error) => format!("error: {error}"),
+            None if outcome.dry_run => object.plan.clone(),
+            None if object.changed => format!("done: {}", object.plan),
+            None => "not attempted".to_owned(),
+        };
+        line(&mut out, format_args!("{}", object.name));
+        hanging(&mut out, "  ", &state, width);
+        for id in &object.undo_ids {
+            let undo = call.command(&format!("undo {id}"));
+            line(&mut out, format_args!("  to undo: {undo}"));
+        }
+    }
+    out + &missing_groups(&outcome.missing_nodes, width)
 }
 
 impl Outcome {
