@@ -4,6 +4,7 @@ import checker
 import cluster as clusters
 import linking
 import pytest
+import queues
 from linking import SECONDS, ctl
 from waiting import until
 
@@ -38,3 +39,35 @@ def test_a_link_between_equally_protected_clusters_needs_no_acceptance():
         checker.create(source, "pay", 1, 1)
         assert ctl(here, "link", "create", "old", "--bootstrap", source.bootstrap)["topics"] == ["pay"]
         until(lambda: "pay" in here.nodes[0].ctl("topic", "list", "-o", "name").stdout.split(), "it is copied", SECONDS)
+
+
+def test_a_link_stops_copying_a_topic_that_is_protected_later_until_that_is_accepted():
+    def everyone_reads(verb, topic):
+        ctl(source, "acl", verb, "--principal", "User:*", "--operation", "read", "--topic", topic, "--yes")
+
+    def produce(topic):
+        queues.produce({"bootstrap.servers": source.bootstrap}, topic, ["value"])
+
+    def wait_copied(topic, records):
+        until(lambda: topic in here.nodes[0].ctl("topic", "list", "-o", "name").stdout.split(), f"{topic} exists", SECONDS)
+        until(lambda: len(linking.values(here, topic)) == records, f"{topic} has {records} records", SECONDS)
+
+    protected = clusters.UNHURRIED | linking.WITH_ACLS
+    with clusters.Cluster(1, settings=protected) as source, clusters.Cluster(1, settings=clusters.UNHURRIED) as here:
+        for topic in ("pay", "news"):
+            checker.create(source, topic, 1, 1)
+            everyone_reads("create", topic)
+        produce("pay")
+        ctl(here, "link", "create", "old", "--bootstrap", source.bootstrap, "--no-acls")
+        wait_copied("pay", 1)
+
+        everyone_reads("delete", "pay")
+        assert "--accept-exposure" in linking.wait_finding(here, "link_stopped", "pay-0")["message"]
+        produce("pay")
+        produce("news")
+        wait_copied("news", 1)
+        assert len(linking.values(here, "pay")) == 1
+
+        ctl(here, "link", "alter", "old", *linking.ACCEPT_EXPOSURE)
+        wait_copied("pay", 2)
+        assert "link_stopped" not in linking.findings(here)

@@ -73,6 +73,7 @@ impl Archive {
                 copy_ms: None,
                 accepted_below: 0,
                 max_end: None,
+                is_exposed: false,
                 aborted: Vec::new(),
                 at_ms: None,
             };

@@ -9,6 +9,7 @@ use crate::epochs;
 use crate::inventory::log_start_difference;
 use crate::progress::PartitionReport;
 use crate::source::Bounds;
+use crate::views::EXPOSED;
 
 /// The source's offsets before and after the copy was looked at, or why they are unknown.
 pub type Watched = Result<[Bounds; 2], String>;
@@ -33,6 +34,9 @@ pub fn blocker(
     let passing = |text: String| Some(Blocker { text, may_pass: true });
     if let Some(fault) = linked.faults_of(partition).find(|fault| fault.kind.stops()) {
         return lasting(format!("{fault}; delete the topic here to copy it again"));
+    }
+    if linked.is_exposed {
+        return lasting(format!("{EXPOSED}; secure this cluster, or run link alter --accept-exposure"));
     }
     if let Some(fault) = linked.faults_of(partition).find(|fault| fault.kind.needs_verification()) {
         return lasting(format!("{fault}; run link verify"));
@@ -147,5 +151,7 @@ mod tests {
         assert!(
             blocks(FaultKind::Truncated) && blocks(FaultKind::Unverified) && !blocks(FaultKind::Overtaken)
         );
+        let exposed = LinkedTopic { is_exposed: true, ..linked.clone() };
+        assert!(blocker(&exposed, 0, Some((&here, 2)), &idle(end)).unwrap().text.starts_with(EXPOSED));
     }
 }

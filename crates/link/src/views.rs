@@ -13,6 +13,9 @@ use serde::{Deserialize, Serialize};
 use crate::omission::Omission;
 use crate::progress::PartitionReport;
 
+/// The problem of each partition of an [exposed](LinkedTopic::is_exposed) topic.
+pub const EXPOSED: &str = "copying has stopped, because the topic is protected at the source but open here";
+
 /// The reports of the leaders.
 pub type Reports = BTreeMap<GroupId, PartitionReport>;
 
@@ -107,7 +110,8 @@ fn copied_topic(topic: &Topic, linked: &LinkedTopic, reports: &Reports) -> Linke
     let partition = |(partition, report): (i32, Option<&PartitionReport>)| {
         let error = report.and_then(|report| report.error.as_ref()).filter(|_| !linked.is_stopped(partition));
         let faults = linked.faults_of(partition).map(ToString::to_string);
-        let problems: Vec<_> = faults.chain(error.map(|(error, _)| error.clone())).collect();
+        let exposure = linked.is_exposed.then(|| EXPOSED.to_owned());
+        let problems: Vec<_> = faults.chain(exposure).chain(error.map(|(error, _)| error.clone())).collect();
         LinkedPartition {
             partition,
             end_offset: report.map(|report| report.end),
@@ -118,7 +122,7 @@ fn copied_topic(topic: &Topic, linked: &LinkedTopic, reports: &Reports) -> Linke
     };
     let (lag_records, lag_ms) =
         lags(reported().map(|it| it.map_or((None, None), |it| (it.lag_records(), it.lag_ms))));
-    let is_stopped = linked.faults.iter().any(|fault| fault.kind.stops());
+    let is_stopped = linked.is_exposed || linked.faults.iter().any(|fault| fault.kind.stops());
     LinkedTopicView {
         topic: topic.name.clone(),
         state: if is_stopped { LinkedTopicState::Stopped } else { LinkedTopicState::Copying },

@@ -4,9 +4,11 @@
 
 use std::sync::Arc;
 
+use anyhow::ensure;
 use chronik_cluster::now_ms;
 use chronik_link::entries::Entries;
 use chronik_link::settings::Cleanup;
+use chronik_link::views::EXPOSED;
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
 use chronik_partition::{DeleteError, LivePartition};
 use tracing::warn;
@@ -97,6 +99,10 @@ impl Copier {
         if append.entries.list.is_empty() {
             return Ok(());
         }
+        // The fetch may have been sent before the topic was stopped.
+        let image = self.links.context.metadata.image();
+        ensure!(!image.linked(&led.partition.topic()).is_some_and(|linked| linked.is_exposed), EXPOSED);
+        drop(image);
         self.links.context.check_disk_space(led.partition.id()).map_err(anyhow::Error::msg)?;
         if append.skips && first > 0 {
             self.note(led, FaultKind::Overtaken, first, first).await?;

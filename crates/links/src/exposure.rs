@@ -1,6 +1,6 @@
 //! Finds the topics of a link's source that would be [open](chronik_node::data::exposure) here.
 //!
-//! Must never: create a topic while it is unknown whether the source protects it.
+//! Must never: create a topic, or stop or resume its copying, while it is unknown whether the source protects it.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use chronik_admin_types::ErrorCode::SourceUnavailable;
 use chronik_link::source::{Source, Topology};
 use chronik_link::views::Round;
 use chronik_link::{selection, shown};
-use chronik_metadata::link::Link;
+use chronik_metadata::link::{Link, LinkChange};
 use tokio::time::timeout;
 
 use super::Links;
@@ -27,27 +27,47 @@ impl Links {
         reject(&self.context, &self.exposed(link, source, &names).await?, "--accept-exposure")
     }
 
-    /// Returns those of these topics that the link must not create, and reports the exposed ones.
-    pub(super) async fn withheld<'n>(
+    /// Stops the copying of those of these topics that are exposed, reports them, and resumes the others. Returns the topics that
+    /// the link must neither create nor adopt.
+    pub(super) async fn withhold<'n>(
         &self,
         link: &Link,
         source: &Source,
         names: &'n [String],
         round: &mut Round,
     ) -> BTreeSet<&'n str> {
-        if link.options.accepts_exposure || !can_store_acceptance(&self.context) {
-            return BTreeSet::new();
-        }
-        let (withheld, error) = match self.exposed(link, source, names).await {
-            Ok(exposed) => {
-                let acceptance = format!("chronikctl link alter {} --accept-exposure", link.name);
-                let rejection = reject(&self.context, &exposed, &acceptance).err();
-                (exposed, rejection)
+        let is_checked = !link.options.accepts_exposure && can_store_acceptance(&self.context);
+        let exposed = if is_checked { self.exposed(link, source, names).await } else { Ok(Vec::new()) };
+        let text = |error: ServiceError| format!("{}; {}", error.message, error.remedy);
+        let exposed = match exposed {
+            Ok(exposed) => exposed,
+            Err(error) => {
+                round.errors.push(text(error));
+                return names.iter().map(String::as_str).collect();
             }
-            Err(error) => (names.iter().map(String::as_str).collect(), Some(error)),
         };
-        round.errors.extend(error.map(|error| format!("{}; {}", error.message, error.remedy)));
-        withheld.into_iter().collect()
+        let acceptance = format!("chronikctl link alter {} --accept-exposure", link.name);
+        round.errors.extend(reject(&self.context, &exposed, &acceptance).err().map(text));
+        let exposed = BTreeSet::from_iter(exposed);
+        round.errors.extend(self.mark_exposed(link, names, &exposed).await.err().map(text));
+        exposed
+    }
+
+    /// Records for the partitions' leaders which of the link's topics among `names` are `exposed`, if that has changed.
+    async fn mark_exposed(
+        &self,
+        link: &Link,
+        names: &[String],
+        exposed: &BTreeSet<&str>,
+    ) -> Result<(), ServiceError> {
+        let image = self.context.metadata.image();
+        let change = |name: &String| {
+            let (id, is_exposed) = (image.topic(name)?.id, exposed.contains(name.as_str()));
+            let linked = image.linked(&id).filter(|linked| linked.link == link.id)?;
+            (linked.is_exposed != is_exposed).then_some((id, is_exposed))
+        };
+        let changes: Vec<_> = names.iter().filter_map(change).collect();
+        if changes.is_empty() { Ok(()) } else { self.propose(LinkChange::MarkExposed(changes)).await }
     }
 
     async fn exposed<'n>(

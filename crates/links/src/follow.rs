@@ -132,7 +132,7 @@ impl Links {
         round: &mut Round,
     ) {
         let defaults = settings::local_defaults(&self.context.topic_defaults());
-        let withheld = self.withheld(link, source, names, round).await;
+        let withheld = self.withhold(link, source, names, round).await;
         for names in names.chunks(DESCRIBED_AT_ONCE) {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             let Some(mut described) = read("topic settings", source.settings(&names).await, round) else {
@@ -140,7 +140,8 @@ impl Links {
             };
             let (image, mut changes) = (self.context.metadata.image(), Vec::new());
             for (name, theirs) in names.iter().filter_map(|name| topology.topics.get_key_value(*name)) {
-                if withheld.contains(name.as_str()) && image.topic(name).is_none() {
+                let linked = image.topic(name).and_then(|own| image.linked(&own.id));
+                if withheld.contains(name.as_str()) && linked.is_none_or(|linked| linked.link != link.id) {
                     continue;
                 }
                 let (copied, left_out) =

@@ -302,6 +302,11 @@ pub enum Command {
     },
     /// Lets a standby copy topics that are more open here than in the cluster that it follows.
     AcceptExposure,
+    /// Stops or resumes the copying of a standby's partitions. No effect once the standby is promoted.
+    MarkExposed {
+        /// The partitions, each with whether its topic is more open here than in the followed cluster.
+        partitions: Vec<(GroupId, bool)>,
+    },
     /// Lets restored partitions continue beyond gaps in the archive.
     AcceptGaps {
         /// The partitions, each with the end of its last accepted gap. Those that are not being restored are skipped.

@@ -29,7 +29,7 @@ pub const FIRST_LEVEL: Level = 1;
 ///
 /// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
-/// The cluster has one policy ([`Command::ReportPolicy`]).
+/// The cluster has one policy ([`Command::ReportPolicy`]), and stops copying exposed topics ([`Command::MarkExposed`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
@@ -189,6 +189,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::RecordEvictions { changes: _ }
         | Command::ReportPolicy { id: _, report: _, unmet: _ }
         | Command::AcceptExposure
+        | Command::MarkExposed { partitions: _ }
         | Command::AcceptGaps { partitions: _ }
         | Command::SuspendFollowing { until_ms: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }

@@ -157,6 +157,9 @@ pub struct LinkedTopic {
     pub faults: Vec<Fault>,
     /// Once the promotion has begun: the partitions that their leaders have yet to seal.
     pub unsealed: Option<BTreeSet<GroupId>>,
+    /// The source protects the topic and this cluster does not, so it gets no further records.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_exposed: bool,
 }
 
 /// What a backup keeps of a [`LinkedTopic`], whose fields these are.
@@ -186,9 +189,9 @@ impl LinkedTopic {
         self.faults.iter().filter(move |fault| fault.partition == partition)
     }
 
-    /// Whether a fault keeps the partition from being copied.
+    /// Whether a fault, or the exposure of the topic, keeps the partition from being copied.
     pub fn is_stopped(&self, partition: i32) -> bool {
-        self.faults_of(partition).any(|fault| fault.kind.stops())
+        self.is_exposed || self.faults_of(partition).any(|fault| fault.kind.stops())
     }
 }
 
@@ -337,13 +340,15 @@ pub enum LinkChange {
     ForgetPromoted(Uuid, Vec<String>),
     /// Deletes ACLs that a link has created, except its `kept_acls`. The link may copy them again later.
     RevokeAcls(Uuid, Vec<Binding>),
+    /// Stops or resumes the copying of topics, each with whether it is more open here than at the source.
+    MarkExposed(Vec<(Uuid, bool)>),
 }
 
 impl LinkChange {
     pub(crate) fn needs_safeguard_level(&self) -> bool {
         match self {
             Self::Create(Link { options, .. }) | Self::Alter(_, _, Some(options)) => options.accepts_exposure,
-            other => matches!(other, Self::RevokeAcls(..)),
+            other => matches!(other, Self::RevokeAcls(..) | Self::MarkExposed(_)),
         }
     }
 

@@ -94,6 +94,9 @@ pub struct Restoring {
     /// The offset up to which a promotion has examined the transactions. The primary may archive more, which is not copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_end: Option<i64>,
+    /// The followed cluster protects the topic and this one does not, so the partition gets no further records.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_exposed: bool,
 }
 
 /// The last transactions of a producer, whose commit markers a restore replaces with abort markers.

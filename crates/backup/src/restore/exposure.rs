@@ -8,6 +8,7 @@ use chronik_admin_types::ErrorCode::Forbidden;
 use chronik_admin_types::v1::RestoreRequest;
 use chronik_archive::Store;
 use chronik_archive::settings::{self, Settings};
+use chronik_archive::standby::followed;
 use chronik_metadata::Command;
 use chronik_node::base::caller::Caller;
 
@@ -17,6 +18,7 @@ use chronik_node::base::errors::{ErrorKind, ServiceError};
 use chronik_node::data::exposure::{can_store_acceptance, protection, reject};
 
 const FLAG: &str = "--accept-exposure";
+const STANDBY_ACCEPTANCE: &str = "chronikctl restore --all --follow --accept-exposure";
 
 impl Archive {
     /// Rejects a restore of these topics, each with its new name, if it exposes any and has not accepted that.
@@ -68,7 +70,7 @@ impl Archive {
         Ok(())
     }
 
-    /// The topics that this standby must not create, and the obstacle to report.
+    /// The topics that this standby must not copy, and the obstacle to report.
     pub(crate) fn withheld_by_standby<'s>(
         &self,
         theirs: &'s Settings,
@@ -77,9 +79,44 @@ impl Archive {
             return (BTreeSet::new(), None);
         }
         let exposed = self.exposed_by_standby(theirs);
-        let rejection =
-            reject(&self.context, &exposed, "chronikctl restore --all --follow --accept-exposure").err();
-        (BTreeSet::from_iter(exposed), rejection.map(|error| format!("{}; {}", error.message, error.remedy)))
+        let obstacle = reject(&self.context, &exposed, STANDBY_ACCEPTANCE)
+            .err()
+            .map(|error| format!("{}; their records are not copied; {}", error.message, error.remedy));
+        (BTreeSet::from_iter(exposed), obstacle)
+    }
+
+    /// Records for the partitions' leaders which of the followed topics are `withheld`, if that has changed.
+    pub(crate) async fn mark_exposed(
+        &self,
+        cluster: &str,
+        theirs: &Settings,
+        withheld: &BTreeSet<&str>,
+    ) -> Result<(), ServiceError> {
+        let image = self.context.metadata.image();
+        let (followed, mut partitions) = (followed(&image, cluster), Vec::new());
+        for topic in &theirs.topics {
+            let is_exposed = withheld.contains(topic.name.as_str());
+            let own = followed.get(&topic.id).into_iter().flat_map(|own| &own.partitions);
+            let changed =
+                own.filter(|it| it.restoring.as_ref().is_some_and(|from| from.is_exposed != is_exposed));
+            partitions.extend(changed.map(|it| (it.group, is_exposed)));
+        }
+        if !partitions.is_empty() {
+            self.context.metadata.propose(Command::MarkExposed { partitions }, TIMEOUT).await?;
+        }
+        Ok(())
+    }
+
+    /// Rejects a promotion if the standby has topics whose last records it must not copy.
+    pub(crate) fn check_promotion_exposure(
+        &self,
+        cluster: &str,
+        theirs: &Settings,
+    ) -> Result<(), ServiceError> {
+        let (image, (withheld, _)) = (self.context.metadata.image(), self.withheld_by_standby(theirs));
+        let own = followed(&image, cluster).into_values().map(|topic| topic.name.as_str());
+        let exposed: Vec<_> = own.filter(|name| withheld.contains(name)).collect();
+        reject(&self.context, &exposed, STANDBY_ACCEPTANCE)
     }
 
     /// A standby has the ACLs of the cluster that it follows.

@@ -83,6 +83,7 @@ impl Archive {
                 aborted,
                 accepted_below: 0,
                 max_end: None,
+                is_exposed: false,
             })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await

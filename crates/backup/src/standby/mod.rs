@@ -21,7 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::{ArchiveIncomplete, ArchiveUnavailable, NotAStandby};
+use chronik_admin_types::ErrorCode::{ArchiveIncomplete, ArchiveUnavailable, Exposure, NotAStandby};
 use chronik_admin_types::v1::{PromoteRequest, Promoted};
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
@@ -67,11 +67,17 @@ impl Archive {
     pub async fn check_promotion(&self, request: &PromoteRequest) -> Result<(), ServiceError> {
         let cluster = self.followed_cluster(request)?;
         if !request.without_archive {
-            let read = async { settings::read(&self.store().await?, &cluster, None).await };
-            read.await.map_err(|e| archive_lost(&e))?;
+            self.check_settings(&cluster).await?;
         }
         self.check_primary(&cluster, request, true).await?;
         self.check_losses(&cluster, request).await
+    }
+
+    /// Fails if the primary's last settings cannot be read, or protect a followed topic that is open here.
+    async fn check_settings(&self, cluster: &str) -> Result<(), ServiceError> {
+        let read = async { settings::read(&self.store().await?, cluster, None).await };
+        let theirs = read.await.map_err(|e| archive_lost(&e))?;
+        self.check_promotion_exposure(cluster, &theirs.unwrap_or_default())
     }
 
     /// Fails if the promotion would skip records whose loss is not accepted. The archive may still be repaired.
@@ -109,6 +115,10 @@ impl Archive {
 
     async fn carry_out_promotion(self: Arc<Self>, request: PromoteRequest) -> Result<Promoted, ServiceError> {
         let cluster = self.followed_cluster(&request)?;
+        if !request.without_archive && exposure_warning(&self.context.metadata.image()).is_some() {
+            // Here, a rejection does not suspend the copying of the other topics.
+            self.check_settings(&cluster).await?;
+        }
         let primary = self.check_primary(&cluster, &request, false).await?;
         self.check_losses(&cluster, &request).await?;
         let can_suspend = self.context.metadata.image().level() >= SAFEGUARD_LEVEL;
@@ -118,8 +128,7 @@ impl Archive {
             (0, Plan::default())
         } else {
             let examine = Box::pin(self.take_over(&cluster, &mut obstacles));
-            let examined = if can_suspend { self.while_suspended(examine).await? } else { examine.await };
-            examined.map_err(|e| archive_lost(&e))?
+            if can_suspend { self.while_suspended(examine).await?? } else { examine.await? }
         };
         // After the promotion, a repeated request could not make up for a fence that a crash has prevented.
         let fencing = self.fence_primary(&cluster, primary).await;
@@ -127,6 +136,7 @@ impl Archive {
             obstacles.push(UNSUSPENDED.to_owned());
         }
         let end = promotion(&self.context.metadata.image(), &plan);
+        obstacles.extend(exposure_warning(&self.context.metadata.image()));
         self.context.metadata.propose(end, METADATA_TIMEOUT).await?;
         if request.without_archive && self.stops_at_gaps() {
             let all = followers(&self.context.metadata.image()).map(|(group, _)| (group, i64::MAX)).collect();
@@ -151,11 +161,25 @@ impl Archive {
     }
 
     /// Takes over the last settings and offsets. Returns the number of groups, and the plan for the last records.
-    async fn take_over(&self, cluster: &str, obstacles: &mut Vec<String>) -> Result<(u64, Plan), StoreError> {
-        obstacles.extend(self.follow_topics(cluster, &mut None).await?);
-        let (groups, plan) = self.follow_offsets(cluster, true, obstacles).await?;
-        obstacles.extend(self.successor_warning(cluster).await?);
-        Ok((groups + self.count_share_groups(cluster, obstacles).await?, plan))
+    async fn take_over(
+        &self,
+        cluster: &str,
+        obstacles: &mut Vec<String>,
+    ) -> Result<(u64, Plan), ServiceError> {
+        let lost = |error: StoreError| archive_lost(&error);
+        obstacles.extend(self.follow_topics(cluster, &mut None).await.map_err(lost)?);
+        if !obstacles.is_empty() {
+            // The primary's last settings may have exposed a topic.
+            self.check_settings(cluster).await?;
+        }
+        if exposure_warning(&self.context.metadata.image()).is_some()
+            && let Some(warning) = exposure_warning(&*self.context.current_image().await?)
+        {
+            return Err(conflict(Exposure, format!("the standby still withholds {warning}"), "try again"));
+        }
+        let (groups, plan) = self.follow_offsets(cluster, true, obstacles).await.map_err(lost)?;
+        obstacles.extend(self.successor_warning(cluster).await.map_err(lost)?);
+        Ok((groups + self.count_share_groups(cluster, obstacles).await.map_err(lost)?, plan))
     }
 
     /// Runs `work` while no partition copies what is archived after its beginning.
@@ -290,6 +314,15 @@ fn followers(image: &MetadataImage) -> impl Iterator<Item = (GroupId, &Restoring
     let all =
         image.restores().filter_map(|group| Some((group, image.partition(group)?.2.restoring.as_ref()?)));
     all.filter(|(_, from)| from.follows)
+}
+
+/// Names the topics whose copying has stopped because they are exposed; `None` if there are none.
+fn exposure_warning(image: &MetadataImage) -> Option<String> {
+    let exposed = followers(image).filter(|(_, from)| from.is_exposed);
+    let names = listed(exposed.filter_map(|(group, _)| Some(image.partition(group)?.0.name.clone())))?;
+    Some(format!(
+        "the records of these topics since they became more open here than at their source: {names}"
+    ))
 }
 
 /// The command that promotes the cluster.

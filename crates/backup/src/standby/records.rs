@@ -239,6 +239,9 @@ impl Archive {
         cut: Option<&Cut>,
     ) -> Result<(), RestoreError> {
         let LedPartition { partition, term, name, from, .. } = one;
+        if from.is_exposed {
+            return Err(RestoreError::Exposed);
+        }
         let (end, start) = (partition.bounds().1, search.bounds(from.topic, from.partition).start);
         let (mut log, mut _turn) = (search.tail(from.topic, from.partition), None);
         if log.next(end) != Some(end) {

@@ -20,6 +20,7 @@ use chronik_archive::{Store, StoreError, group_settings};
 use chronik_cluster::now_ms;
 use chronik_metadata::Command;
 use chronik_node::base::tasks::Task;
+use chronik_node::data::exposure::protection;
 
 /// How often everything is compared although nothing seems to have changed there, and the offsets of groups are taken over.
 const COMPARED: Duration = Duration::from_mins(5);
@@ -30,6 +31,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
     let mut tick = tokio::time::interval(UPLOAD_INTERVAL);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (mut seen, mut compared, mut topics) = (None, None, 0);
+    let mut own_protection = protection(&archive.context);
     loop {
         task.record_reported(archive.standby_errors.lock().get(TOPICS).map_or(Ok(()), Err));
         tick.tick().await;
@@ -48,6 +50,11 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
         }
         // A topic that an operator has deleted here is copied again.
         if std::mem::replace(&mut topics, image.topic_count()) > image.topic_count() {
+            seen = None;
+        }
+        // A change of this cluster's protection can expose topics.
+        let current = protection(&archive.context);
+        if std::mem::replace(&mut own_protection, current) != current {
             seen = None;
         }
         let follow = async {
@@ -116,6 +123,7 @@ impl Archive {
             });
         }
         let mut obstacles = Vec::from_iter(exposure);
+        obstacles.extend(self.mark_exposed(cluster, &theirs, &withheld).await.err().map(|e| e.message));
         let reason = format!("this cluster is the standby of {cluster}");
         let entry = AuditEntry { principal: "standby".to_owned(), reason, ..AuditEntry::default() };
         for command in commands {

@@ -54,6 +54,13 @@ impl MetadataImage {
                     self.add_fault(topic, fault);
                 }
             }
+            LinkChange::MarkExposed(topics) => {
+                for (topic, is_exposed) in topics {
+                    if let Some(linked) = self.linked_mut(topic) {
+                        linked.is_exposed = is_exposed;
+                    }
+                }
+            }
             LinkChange::Verified(group, below) => {
                 if let Some(at) = self.partition_of_group(group)
                     && let Some(linked) = self.linked_mut(at.topic)

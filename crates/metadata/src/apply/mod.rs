@@ -141,6 +141,7 @@ impl MetadataImage {
             }
             Command::RecordEvictions { changes } => Ok(self.record_evictions(changes)),
             Command::AcknowledgeTransactions { until_ms } => Ok(self.acknowledge_transactions(until_ms)),
+            Command::MarkExposed { partitions } => Ok(self.mark_exposed(partitions)),
             Command::AcceptExposure => {
                 self.accepts_exposure = self.following.is_some();
                 Ok(Outcome::FollowingChanged)

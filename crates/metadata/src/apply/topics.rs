@@ -165,6 +165,13 @@ impl MetadataImage {
         Outcome::PartitionRestored
     }
 
+    pub(super) fn mark_exposed(&mut self, partitions: Vec<(GroupId, bool)>) -> Outcome {
+        if self.following().is_some() {
+            self.change_restores(partitions, |from, is_exposed| from.is_exposed = is_exposed);
+        }
+        Outcome::FollowingChanged
+    }
+
     /// Skips the partitions that are not being restored.
     fn change_restores<T>(&mut self, values: Vec<(GroupId, T)>, change: impl Fn(&mut Restoring, T)) {
         let changed = |(group, value): (GroupId, T)| {

@@ -159,6 +159,7 @@ fn restore(link: Uuid) -> Command {
         copy_ms: None,
         accepted_below: 0,
         max_end: None,
+        is_exposed: false,
         aborted: Vec::new(),
         at_ms: None,
         missing: 0,
@@ -261,4 +262,17 @@ fn a_link_revokes_only_the_acls_that_it_alone_has_created() {
     assert_eq!(image.acls().iter().collect::<Vec<_>>(), [&repeated, &own]);
     change(&mut image, LinkChange::CopyAcls(LINK, vec![copied.clone()]));
     assert!(image.acls().contains(&copied), "the source has granted it again");
+}
+
+#[test]
+fn an_exposed_topic_stays_stopped_when_its_link_is_resumed() {
+    let (mut image, mark) = (linked(), |is_exposed| LinkChange::MarkExposed(vec![(TOPIC, is_exposed)]));
+    assert_eq!(level_of(&mark(true).into()), crate::SAFEGUARD_LEVEL);
+    change(&mut image, Command::RaiseLevel { level: crate::SAFEGUARD_LEVEL });
+    change(&mut image, mark(true));
+    change(&mut image, LinkChange::Resume(LINK));
+    let mut image: MetadataImage = serde_json::from_str(&serde_json::to_string(&image).unwrap()).unwrap();
+    assert!(image.linked(&TOPIC).unwrap().is_stopped(1));
+    change(&mut image, mark(false));
+    assert!(!image.linked(&TOPIC).unwrap().is_stopped(1));
 }

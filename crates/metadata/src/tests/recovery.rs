@@ -172,6 +172,7 @@ fn the_first_reused_offset_is_recorded_once_all_nodes_can_store_it() {
             copy_ms: None,
             accepted_below: 0,
             max_end: None,
+            is_exposed: false,
             aborted: Vec::new(),
             at_ms: None,
         });

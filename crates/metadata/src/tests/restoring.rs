@@ -15,6 +15,7 @@ fn restore(name: &str, id: u128, bounds: &[(i64, i64)]) -> Command {
             copy_ms: None,
             accepted_below: 0,
             max_end: None,
+            is_exposed: false,
             aborted: Vec::new(),
             at_ms: None,
             missing: 0,

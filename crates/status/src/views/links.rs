@@ -54,7 +54,22 @@ fn about_faults(findings: &mut Findings, snapshot: &ClusterSnapshot, link: &Link
         });
         of_topics.collect()
     };
+    let exposed = snapshot.image.copied_by(link.id).filter(|(_, linked)| linked.is_exposed);
+    let exposed = exposed.flat_map(|(topic, _)| {
+        (0..).zip(&topic.partitions).map(|(index, _)| Affected::partition(&topic.name, index))
+    });
     let link = &link.name;
+    findings.add(
+        FindingCode::LinkStopped,
+        exposed.collect(),
+        |n| {
+            format!(
+                "link {link} has stopped copying {n}, which the source protects and this cluster leaves open; secure this \
+                 cluster, or run link alter --accept-exposure"
+            )
+        },
+        describe,
+    );
     findings.add(
         FindingCode::LinkStopped,
         with(|kind| kind.stops() && kind != FaultKind::Undecided),

@@ -96,6 +96,9 @@ pub enum RestoreError {
         "the transaction that ends at offset {0} is not completely archived; see backup status in the other cluster"
     )]
     Withheld(i64),
+    /// The topic is more open here than in the followed cluster, and that has not been accepted.
+    #[error("copying has stopped, because the topic is protected at its source but open here")]
+    Exposed,
     /// The restore has ended meanwhile.
     #[error("the partition no longer follows the archive")]
     Over,
@@ -136,7 +139,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let mut wanted = archive.led_from_archive(|from, end, follows| !follows || end < from.end);
-        wanted.retain(|one| one.is_promoted() || !archive.stops.is_waiting(one));
+        wanted.retain(|one| one.is_promoted() || !(one.from.is_exposed || archive.stops.is_waiting(one)));
         let is_done = task.record(task.long_pass(archive.restore_all_records(wanted, &mut silent)).await);
         if !is_done && silent.is_none() {
             backoff.pause().await;
@@ -276,7 +279,11 @@ impl Archive {
         };
         let last = log.end().filter(|_| one.is_promoted()).map(|end| end.min(from.max_end.unwrap_or(end)));
         let end = last.map_or(from.end, |last| last.max(from.end));
-        self.copy(&search.store, &log, one, at..end, skips_below, CommitRule::Abort(&from.aborted)).await?;
+        // Only a promotion without the archive leaves a partition exposed, and it names the topic.
+        if !(from.is_exposed && one.is_promoted()) {
+            self.copy(&search.store, &log, one, at..end, skips_below, CommitRule::Abort(&from.aborted))
+                .await?;
+        }
         Self::complete(one).await?;
         if from.follows
             && let Some(start) = search.bounds(from.topic, from.partition).current_start()
@@ -310,8 +317,10 @@ impl Archive {
             let Some(mut found) = log.read(store, at).await? else { break };
             // An earlier proposal to stop following may only now have been committed.
             let image = self.context.metadata.image();
-            if image.partition(partition.id()).is_none_or(|(_, _, assigned)| assigned.restoring.is_none()) {
-                return Err(RestoreError::Over);
+            let from =
+                image.partition(partition.id()).and_then(|(_, _, assigned)| assigned.restoring.as_ref());
+            if from.ok_or(RestoreError::Over)?.is_exposed {
+                return Err(RestoreError::Exposed);
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;
             found.offsets.end = found.offsets.end.min(end).max(found.offsets.start);

@@ -26,6 +26,7 @@ fn source() -> Restoring {
         copy_ms: None,
         accepted_below: 0,
         max_end: None,
+        is_exposed: false,
         at_ms: None,
         aborted: Vec::new(),
     }
