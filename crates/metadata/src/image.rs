@@ -168,6 +168,12 @@ impl MetadataImage {
         self.cluster_id.as_deref()
     }
 
+    /// Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
+    /// seem to be out of range. In a standby they may read what is there.
+    pub fn is_readable(&self, partition: &Partition) -> bool {
+        partition.restoring.as_ref().is_none_or(|from| from.follows && self.following().is_some())
+    }
+
     /// Whether this standby copies topics that are more open here than in the cluster that it follows.
     pub fn accepts_exposure(&self) -> bool {
         self.accepts_exposure

@@ -165,7 +165,7 @@ impl StatusService {
     fn partition_counts(cluster: &ClusterSnapshot) -> PartitionCounts {
         let mut counts = PartitionCounts::default();
         for partition in views::partitions(cluster) {
-            match partition.state {
+            match views::replication_state(&partition) {
                 PartitionState::Leaderless => counts.leaderless += 1,
                 PartitionState::UnderReplicated => counts.under_replicated += 1,
                 PartitionState::UnderMinIsr => {

@@ -21,6 +21,7 @@ use super::leader_racks::about_leader_racks;
 use super::limits::about_limits;
 use super::links::about_links;
 use super::membership::about_membership;
+use super::partitions::replication_state;
 use super::policy::about_policy;
 use super::progress::about_progress;
 use super::raft::METADATA_NAME;
@@ -100,7 +101,7 @@ fn name_cause(findings: &mut [Finding], nodes: &[NodeView], partitions: &[impl B
     let lost: Vec<i32> = nodes.iter().filter(|node| !node.alive).map(|node| node.node_id).collect();
     let is_explained = |p: &&PartitionView| {
         let lacks = |node: &i32| p.replicas.contains(node) && !p.isr.contains(node);
-        !matches!(p.state, PartitionState::Healthy | PartitionState::Moving) && lost.iter().any(lacks)
+        replication_state(p) != PartitionState::Healthy && lost.iter().any(lacks)
     };
     let explained = partitions.iter().map(Borrow::borrow).filter(is_explained).count();
     let of_partitions = [
@@ -241,7 +242,7 @@ pub(super) fn about_partitions(
     partitions: &[impl Borrow<PartitionView>],
 ) {
     let with_state = |state: PartitionState| {
-        partitions.iter().map(Borrow::borrow).filter(move |p: &&PartitionView| p.state == state)
+        partitions.iter().map(Borrow::borrow).filter(move |p: &&PartitionView| replication_state(p) == state)
     };
     let in_state =
         |state| with_state(state).map(|p| Affected::partition(&p.topic, p.partition)).collect::<Vec<_>>();

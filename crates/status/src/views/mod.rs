@@ -34,7 +34,7 @@ pub use clients::{OVERDUE, UNSUPPORTED_REPORTED};
 pub use health::health;
 pub(super) use health::verdict;
 pub use nodes::nodes;
-pub use partitions::{each, forget_ages, partitions, view};
+pub use partitions::{each, forget_ages, partitions, replication_state, view};
 pub use raft::{METADATA_NAME, is_group, metadata_raft, raft_groups, unreported_groups};
 pub use stopping::{can_stop, can_stop_nodes};
 pub use tolerance::{fault_tolerance, projected_tolerance};

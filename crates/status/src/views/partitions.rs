@@ -35,20 +35,12 @@ pub fn view(snapshot: &ClusterSnapshot, topic: &Topic, index: i32, partition: &P
     let min_isr = min_insync_replicas(topic, partition, &snapshot.defaults);
     let adding: Vec<BrokerId> = target.iter().copied().filter(|b| !replicas.contains(b)).collect();
     let removing: Vec<BrokerId> = replicas.iter().copied().filter(|b| !target.contains(b)).collect();
-    let staying = replicas.iter().filter(|b| !removing.contains(b));
-    let lacks_some = staying.clone().any(|b| !isr.contains(b));
-    let state = match leadership {
-        None => PartitionState::Leaderless,
-        Some(_) if (isr.len() as i32) < min_isr => PartitionState::UnderMinIsr,
-        Some(_) if lacks_some => PartitionState::UnderReplicated,
-        Some(_) if partition.is_reassigning() => PartitionState::Moving,
-        Some(_) => PartitionState::Healthy,
-    };
     let flow = led.and_then(|_| snapshot.rates.flows.get(&partition.group));
-    PartitionView {
+    let mut view = PartitionView {
         topic: topic.name.clone(),
         partition: index,
-        state,
+        // Clients see no leader while a partition is being restored.
+        state: PartitionState::Leaderless,
         leader: leadership.map(|l| l.leader),
         leader_epoch: leadership.map(|l| leader_epoch(l.term)),
         replicas,
@@ -72,6 +64,25 @@ pub fn view(snapshot: &ClusterSnapshot, topic: &Topic, index: i32, partition: &P
         difference: led.and_then(|led| led.group.difference.as_ref()).map(difference),
         uncompacted_bytes: led.and_then(|led| led.group.uncompacted_bytes),
         raft: led.map(|led| raft_view(name(&topic.name, index), led)),
+    };
+    if snapshot.image.is_readable(partition) {
+        view.state = match replication_state(&view) {
+            PartitionState::Healthy if partition.is_reassigning() => PartitionState::Moving,
+            state => state,
+        };
+    }
+    view
+}
+
+/// The state of a partition's replicas, regardless of a move or a restore. Findings and metrics count this one, because a restore
+/// has its own.
+pub fn replication_state(view: &PartitionView) -> PartitionState {
+    let is_out_of_sync = |b: &BrokerId| !view.removing.contains(b) && !view.isr.contains(b);
+    match view.leader {
+        None => PartitionState::Leaderless,
+        Some(_) if (view.isr.len() as i32) < view.min_isr => PartitionState::UnderMinIsr,
+        Some(_) if view.replicas.iter().any(is_out_of_sync) => PartitionState::UnderReplicated,
+        Some(_) => PartitionState::Healthy,
     }
 }
 

@@ -559,3 +559,37 @@ fn a_standby_that_an_error_has_stopped_is_not_healthy() {
         assert_eq!(finding.severity, expected, "{error}");
     }
 }
+
+#[test]
+fn a_partition_that_is_being_restored_is_shown_as_unavailable_unless_it_follows() {
+    use PartitionState::{Healthy, Leaderless};
+    for (follows, expected) in [(false, Leaderless), (true, Healthy)] {
+        let mut snapshot = cluster_snapshot();
+        let image = Arc::make_mut(&mut snapshot.image);
+        image.apply(Command::RaiseLevel { level: chronik_metadata::LEVELS.newest }).unwrap();
+        image.apply(Command::Follow { cluster: follows.then(|| "lost".into()) }).unwrap();
+        let mut orders = chronik_metadata::Topic::clone(image.topic("orders").unwrap());
+        orders.partitions[0].restoring = Some(chronik_metadata::Restoring {
+            cluster: "lost".into(),
+            topic: orders.id,
+            partition: 0,
+            start: 0,
+            end: 5,
+            missing: 0,
+            follows,
+            copy_ms: None,
+            at_ms: None,
+            aborted: Vec::new(),
+            accepted_below: 0,
+            max_end: None,
+            is_exposed: false,
+        });
+        let mut all = partitions(&snapshot);
+        all[0] = view(&snapshot, &orders, 0, &orders.partitions[0]);
+        assert_eq!((all[0].state, replication_state(&all[0])), (expected, Healthy));
+        let topic = topics(&snapshot, &all).remove(0);
+        assert_eq!((topic.state, topic.unhealthy_partitions), (expected, u64::from(!follows)));
+        let findings = health(&snapshot, &nodes(&snapshot), &all, None).findings;
+        assert!(findings.iter().all(|it| it.code != "leaderless_partitions"), "no replica is missing");
+    }
+}

@@ -170,7 +170,14 @@ mod tests {
         groups.extend([stuck("own".into(), "own-0"), stuck("own2".into(), "hidden-0")]);
         change_known(&mut snapshot, NODES[0], |known| known.node.stuck_groups = groups);
         let sample = views::partitions(&snapshot).remove(0);
-        let partition = |topic: &str, state| PartitionView { topic: topic.into(), state, ..sample.clone() };
+        let partition = |topic: &str, state| PartitionView {
+            topic: topic.into(),
+            state,
+            leader: sample.leader.filter(|_| state != PartitionState::Leaderless),
+            isr: NODES[..2].to_vec(),
+            min_isr: 2,
+            ..sample.clone()
+        };
         let partitions = [
             partition("hidden", PartitionState::UnderReplicated),
             partition("hidden2", PartitionState::Leaderless),

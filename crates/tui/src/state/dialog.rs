@@ -1,7 +1,7 @@
 //! The confirmation dialog. It shows what the change would do, and the equivalent command. Cancel has the
 //! initial focus.
 
-use chronik_admin_types::v1::{PartitionState, PartitionView};
+use chronik_admin_types::v1::PartitionView;
 
 use super::{Prompt, State};
 use crate::act::Act;
@@ -103,7 +103,7 @@ pub(super) fn wished(wish: Wish, state: &State) -> Result<Wished, String> {
 
 /// Transfers the leadership to the first replica that could take over.
 fn transfer(partition: &PartitionView) -> Result<Act, String> {
-    if partition.state == PartitionState::Leaderless {
+    if partition.leader.is_none() {
         return Err(format!("{}-{} has no leader to transfer from", partition.topic, partition.partition));
     }
     let takes_over = |id: &&i32| partition.isr.contains(id) && Some(**id) != partition.leader;

@@ -19,7 +19,7 @@ use crate::base::caller::Caller;
 use crate::base::context::Context;
 use crate::base::errors::{ServiceError, conflict, topic_named, unavailable};
 use crate::data::records::Records;
-use crate::data::topics::{Topics, is_readable};
+use crate::data::topics::Topics;
 use chronik_admin_types::ErrorCode::{PartitionUnavailable, TopicReplaced};
 use chronik_kafka::RecentUses;
 use chronik_metadata::{BrokerId, MetadataImage, Topic, is_internal};
@@ -68,7 +68,7 @@ impl RecordAccess {
     /// Returns this node's replica if it is the confirmed leader, and so knows the high watermark.
     async fn led(&self, group: GroupId) -> Result<Arc<LivePartition>, String> {
         let image = self.context.metadata.image();
-        if image.partition(group).is_some_and(|(_, _, partition)| !is_readable(&image, partition)) {
+        if image.partition(group).is_some_and(|(_, _, partition)| !image.is_readable(partition)) {
             return Err("its restore has not finished: see chronikctl backup status".into());
         }
         self.context.confirmed_leader(group).await.ok_or_else(|| "its leader is changing".into())

@@ -38,7 +38,7 @@ use chronik_metadata::{
     Topic, check_compaction_lags, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
-pub use view::{is_readable, reassignment};
+pub use view::reassignment;
 
 /// The size from which a command about a topic is checked before it is proposed, in bytes.
 const LARGE_COMMAND: usize = 16 << 10;

@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::Topics;
 use chronik_kafka::backend::{BrokerInfo, ClusterInfo, PartitionInfo, Reassignment, TopicInfo};
 use chronik_log::epochs::leader_epoch;
-use chronik_metadata::{Broker, MetadataImage, Partition, Topic, brokers_of};
+use chronik_metadata::{Broker, Partition, Topic, brokers_of};
 
 /// A topic as clients see it, and the generations of metadata and leadership that it was made from.
 pub(crate) struct Cached {
@@ -85,7 +85,7 @@ impl Topics {
             }
         }
         let offline = replicas.iter().copied().filter(|b| !self.context.liveness.is_alive(*b)).collect();
-        let is_served = is_readable(&self.context.metadata.image(), partition);
+        let is_served = self.context.metadata.image().is_readable(partition);
         match self.context.liveness.advertised_leadership(partition.group).filter(|_| is_served) {
             Some(l) => {
                 // In the order of assignment, as Kafka shows it.
@@ -102,12 +102,6 @@ impl Topics {
             }
         }
     }
-}
-
-/// Clients wait until a partition has all its records from the archive: before that, offsets that they have committed would
-/// seem to be out of range. In a standby they may read what is there.
-pub fn is_readable(image: &MetadataImage, partition: &Partition) -> bool {
-    partition.restoring.as_ref().is_none_or(|from| from.follows && image.following().is_some())
 }
 
 /// Where clients of this listener reach the broker; `None`: it has no such listener.
