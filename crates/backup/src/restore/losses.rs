@@ -50,6 +50,21 @@ pub(super) struct PlannedTopic {
 }
 
 impl PlannedTopic {
+    /// Whether it has lost records, and a listing shows none of them.
+    pub(super) fn is_only_corrupt(&self) -> bool {
+        self.partitions.iter().all(|from| from.missing == 0)
+            && self.losses.iter().any(|loss| loss.records > 0)
+    }
+
+    /// Names the partitions whose leaders would stop at a gap.
+    pub(super) fn stop_warning(&self, name: &str) -> Option<String> {
+        let stopping = self.partitions.iter().zip(&self.losses).filter(|(_, loss)| loss.records > 0);
+        let names = listed(stopping.map(|(from, _)| format!("{name}-{}", from.partition)))?;
+        Some(format!(
+            "these partitions would stop before their corrupt records, and stay unavailable: {names}"
+        ))
+    }
+
     pub(super) fn view(&self, name: &str, obstacle: Option<String>) -> RestoredTopic {
         // The first copy of a standby ends before the missing records.
         let records = |(from, loss): (&Restoring, &Loss)| {

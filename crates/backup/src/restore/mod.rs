@@ -53,6 +53,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const AT_ONCE: usize = 16;
 /// The obstacle of a restore whose losses are not accepted.
 const INCOMPLETE: &str = "the archive is incomplete";
+/// The obstacle, in a dry run, of a topic whose partitions all have corrupt records.
+const WOULD_WAIT: &str = "it would wait at a gap in the archive";
 const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
                           check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 
@@ -181,7 +183,7 @@ impl Archive {
         gaps.extend(shares.warning());
         let names: Vec<_> =
             chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
-        let (mut topics, mut unobstructed) = (Vec::new(), BTreeSet::new());
+        let (mut topics, mut unobstructed, mut stopping) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for ((from, name), tiered) in chosen.iter().zip(&names).zip(&tiered) {
             let mut partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
             for (partition, tiered) in partitions.iter_mut().zip(tiered) {
@@ -194,8 +196,8 @@ impl Archive {
                     partition.clone_from(first_plan);
                 }
             }
-            let leaders_check = !dry_run && !accept_loss && begun.is_none() && self.stops_at_gaps();
-            let depth = if leaders_check { Depth::Listing } else { Depth::Records };
+            let leaders_check = !accept_loss && begun.is_none() && self.stops_at_gaps();
+            let depth = if leaders_check && !dry_run { Depth::Listing } else { Depth::Records };
             let planned =
                 self.plan_topic(&search, from, partitions, goal, depth).await.map_err(|e| lost(&e))?;
             let losses: Vec<_> = planned.losses.iter().filter_map(|loss| loss.warning.clone()).collect();
@@ -204,7 +206,10 @@ impl Archive {
             if is_finished || begun.is_some() && losses.is_empty() {
                 unobstructed.insert(*name);
             }
-            if is_finished { &mut report.warnings } else { &mut gaps }.extend(losses);
+            // A dry run also finds corrupt records. The real run does not, so they stop only their partitions.
+            let would_stop = dry_run && leaders_check && !follows && planned.is_only_corrupt();
+            stopping.extend(would_stop.then_some(*name));
+            if is_finished || would_stop { &mut report.warnings } else { &mut gaps }.extend(losses);
             topics.push(planned);
         }
         let mut lowered = Vec::new();
@@ -264,6 +269,11 @@ impl Archive {
                     image.topic_by_id(&id).into_iter().flat_map(|it| &it.partitions).map(|it| it.group);
                 let accepted = groups.zip(planned.losses.iter().map(|loss| loss.end)).collect();
                 self.accept_gaps(accepted).await?;
+            }
+            if obstacle.is_none() && stopping.contains(name) {
+                report.needs_acceptance = true;
+                report.warnings.extend(planned.stop_warning(name));
+                obstacle = planned.losses.iter().all(|loss| loss.records > 0).then(|| WOULD_WAIT.to_owned());
             }
             report.topics.push(planned.view(name, obstacle));
         }

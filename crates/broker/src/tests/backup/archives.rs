@@ -257,6 +257,55 @@ async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_ke
     alone.stop().await;
 }
 
+#[tokio::test]
+async fn a_dry_run_predicts_that_a_corrupt_segment_stops_only_its_partition() {
+    let dir = tempfile::tempdir().unwrap();
+    let alone = TestNode::start(archived_in(dir.path())).await;
+    let (intact, damaged) = (alone.topic("intact", "-1").await, alone.topic("damaged", "-1").await);
+    for topic in [intact, damaged] {
+        alone.append(topic, 1).await;
+        until("it is archived", async || {
+            archive(&alone).await && extent(&alone, topic, None).await == Some(all(1))
+        })
+        .await;
+    }
+    alone.node().archive.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
+    let cluster = alone.node().context.metadata.image().cluster_id().unwrap().to_owned();
+    alone.stop().await;
+    for segment in std::fs::read_dir(dir.path().join(names::partition_folder(&cluster, damaged, 0))).unwrap()
+    {
+        let path = segment.unwrap().path();
+        let mut bytes = std::fs::read(&path).unwrap();
+        let middle = bytes.len() / 2;
+        bytes[middle] ^= 1;
+        std::fs::write(&path, bytes).unwrap();
+    }
+    let new = TestNode::start(archived_in(dir.path())).await;
+    let restore = async |dry_run| {
+        let request = RestoreRequest { cluster: Some(cluster.clone()), dry_run, ..RestoreRequest::default() };
+        let (admin, consequences) = (Caller::unbound(Role::Admin), Consequences::default());
+        Box::pin(new.node().archive.clone().restore(request, &admin, &consequences)).await.unwrap()
+    };
+    let preview = restore(true).await;
+    let restored = preview.topics.iter().filter(|it| it.obstacle.is_none()).map(|it| it.topic.as_str());
+    assert_eq!(restored.collect::<Vec<_>>(), ["intact"], "{preview:?}");
+    assert!(
+        preview.needs_acceptance && preview.warnings.iter().any(|it| it.ends_with("unavailable: damaged-0"))
+    );
+
+    restore(false).await;
+    let is_restored = |name| {
+        let image = new.node().context.metadata.image();
+        image.topic(name).is_some_and(|topic| topic.partitions[0].restoring.is_none())
+    };
+    until("one topic is restored, and one stops", async || {
+        is_restored("intact") && !new.node().archive.report().unwrap().gaps.is_empty()
+    })
+    .await;
+    assert!(!is_restored("damaged"));
+    new.stop().await;
+}
+
 /// Archives everything in segments, as if some time had passed.
 async fn settle(alone: &TestNode, topic: Uuid) {
     let end = alone.partition(topic).bounds().1;
