@@ -59,3 +59,21 @@ async fn a_change_in_a_spawned_task_reports_its_consequences() {
     assert_eq!(undo_actions, [Some("topic.alter")]);
     alone.stop().await;
 }
+
+#[tokio::test]
+async fn the_preview_of_more_partitions_warns_that_the_keys_of_a_compacted_topic_move() {
+    let alone = TestNode::start(|_| {}).await;
+    alone.topic_with("users", &[("cleanup.policy", "compact")]).await;
+    alone.topic("orders", "-1").await;
+    for (topic, partitions, warns) in
+        [("users", Some(2), true), ("users", None, false), ("orders", Some(2), false)]
+    {
+        let config = BTreeMap::from([("segment.ms".to_owned(), Some("3600000".to_owned()))]);
+        let request = AlterTopicRequest { partitions, config, dry_run: true, ..AlterTopicRequest::default() };
+        let (changes, consequences) = (&alone.node().topic_changes, Consequences::default());
+        let preview =
+            changes.alter_topic(topic.into(), request, &Caller::node(), &consequences).await.unwrap();
+        assert_eq!(preview.message.contains("keys move to other partitions"), warns, "{}", preview.message);
+    }
+    alone.stop().await;
+}

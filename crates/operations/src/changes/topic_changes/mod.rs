@@ -24,7 +24,9 @@ use crate::changes::dependants::{Dependants, TopicChange};
 pub(crate) use crate::changes::topic_query::Removal;
 use chronik_cluster::ProposalError;
 use chronik_history::{Consequences, values_of_topic};
-use chronik_metadata::{Command, MetadataError, Topic, TopicDefaults, retention_bytes, retention_ms};
+use chronik_metadata::{
+    Command, MetadataError, Topic, TopicDefaults, compaction, retention_bytes, retention_ms,
+};
 use chronik_node::base::caller::Caller;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{
@@ -37,6 +39,9 @@ use chronik_node::data::topics::{NewTopic, Topics};
 
 /// How many partitions get their records back at the same time.
 const UNDELETED_AT_ONCE: usize = 16;
+/// The warning in the preview of adding partitions to a compacted topic.
+const MOVED_KEYS: &str =
+    "; keys move to other partitions, where a new value or a tombstone does not remove their old values";
 
 /// The service that changes topics for operators.
 pub struct TopicChanges {
@@ -126,6 +131,12 @@ impl TopicChanges {
         let defaults = &self.context.topic_defaults();
         let changes = changed_values(before, &altered, defaults);
         let mut message = altered_text(&topic, &changes, dry_run);
+        if dry_run
+            && altered.partitions.len() > before.partitions.len()
+            && compaction(&altered, defaults).is_some()
+        {
+            message += MOVED_KEYS;
+        }
         let change = TopicChange::alteration(before, &altered);
         let (effect, lookup) = if dry_run {
             let kept = |topic| (retention_ms(topic, defaults), retention_bytes(topic, defaults));
