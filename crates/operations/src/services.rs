@@ -10,7 +10,7 @@ use crate::changes::dependants::Dependants;
 use crate::changes::topic_changes::TopicChanges;
 use crate::changes::undo::Undo;
 use crate::placement::Placement;
-use crate::status::StatusService;
+use crate::status::{LastLook, Memory, StatusService};
 use chronik_backup::Archive;
 use chronik_links::Links;
 use chronik_maintenance::{Maintenance, ScrubStates};
@@ -130,7 +130,6 @@ impl Services {
         ));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
-        let (groups, moves) = (consumer_groups.clone(), placement.clone());
         let usage = Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref()));
         let dependants = Arc::new(Dependants {
             context: context.clone(),
@@ -140,13 +139,13 @@ impl Services {
             clients: clients.clone(),
             traffic: ports.traffic.clone(),
         });
-        let topic_changes = Arc::new(TopicChanges::new(
-            context.clone(),
-            topics.clone(),
-            consumer_groups.clone(),
-            records.clone(),
-            dependants.clone(),
-        ));
+        let topic_changes = Arc::new(TopicChanges {
+            context: context.clone(),
+            topics: topics.clone(),
+            consumer_groups: consumer_groups.clone(),
+            records: records.clone(),
+            dependants: dependants.clone(),
+        });
         let services = Self {
             record_access: Arc::new(RecordAccess::new(
                 context.clone(),
@@ -155,28 +154,29 @@ impl Services {
                 clients.uses().clone(),
             )),
             usage,
-            undo: Arc::new(Undo::new(
-                context.clone(),
-                topic_changes.clone(),
-                consumer_groups.clone(),
-                dependants.clone(),
-            )),
+            undo: Arc::new(Undo {
+                context: context.clone(),
+                topic_changes: topic_changes.clone(),
+                consumer_groups: consumer_groups.clone(),
+                dependants: dependants.clone(),
+            }),
             dependants,
             topic_changes,
             access: access.clone(),
-            status: Arc::new(StatusService::new(
-                context.clone(),
-                records.clone(),
-                groups,
-                transactions.clone(),
-                moves,
-                ports.clone(),
-                scrub_states.clone(),
-                archive.clone(),
-                links.clone(),
-                access.tokens.clone(),
-                life,
-            )),
+            status: Arc::new(StatusService {
+                context: context.clone(),
+                records: records.clone(),
+                consumer_groups: consumer_groups.clone(),
+                transactions: transactions.clone(),
+                placement: placement.clone(),
+                ports: ports.clone(),
+                scrub_states: scrub_states.clone(),
+                archive: archive.clone(),
+                links: links.clone(),
+                tokens: access.tokens.clone(),
+                last_look: LastLook::new(life),
+                past: Memory::default(),
+            }),
             maintenance: Arc::new(Maintenance::new(
                 context.clone(),
                 history.clone(),

@@ -15,9 +15,12 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::StatusService;
+use super::term_changes::TermChanges;
+use super::traffic::TrafficState;
 use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
+use chronik_status::bursts::Bursts;
 use chronik_status::hour::DashboardHistory;
 use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
 
@@ -34,7 +37,7 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What this node remembers.
 #[derive(Default)]
-pub(super) struct Memory {
+pub(crate) struct Memory {
     /// This node's measurements of the last day.
     pub(super) hour: Mutex<Hour>,
     /// The volume whose free space they have.
@@ -43,6 +46,9 @@ pub(super) struct Memory {
     pub(super) since: Mutex<Since>,
     /// The groups that are unavailable.
     pub(super) elections: Mutex<Elections>,
+    pub(super) bursts: Mutex<Bursts>,
+    pub(super) traffic: Mutex<TrafficState>,
+    pub(super) term_changes: Mutex<TermChanges>,
 }
 
 /// Asks a node for its last day.

@@ -62,7 +62,7 @@ impl StatusService {
         let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);
         let terms = partitions.iter().filter_map(|it| Some(((it.topic.clone(), it.partition), it.term?)));
-        let term_changes = self.term_changes.lock().record(tokio::time::Instant::now(), terms);
+        let term_changes = self.past.term_changes.lock().record(tokio::time::Instant::now(), terms);
         let cluster = self.local_cluster_snapshot();
         let client_totals = self.ports.traffic.update_vitals().totals().clone();
         let tolerance = polled.map(views::fault_tolerance).unwrap_or_default();

@@ -27,6 +27,8 @@ mod visible_clients;
 mod volumes;
 mod write_rates;
 
+pub(crate) use health_history::Memory;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -56,7 +58,6 @@ use chronik_node::coordinators::transactions::Transactions;
 use chronik_node::data::access::Tokens;
 use chronik_node::data::records::Records;
 use chronik_raft::{Group, GroupId};
-use chronik_status::bursts::Bursts;
 use chronik_status::{
     ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
     NodeReports, RaftGroupReport, Rates, disk_forecast,
@@ -76,7 +77,7 @@ const MAX_CONFIGURATION_WARNINGS: usize = 50;
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What this node last saw of its own groups and of the cluster.
-struct LastLook {
+pub(crate) struct LastLook {
     started: Instant,
     own: parking_lot::Mutex<LocalReport>,
     /// Held while the nodes are asked: concurrent callers wait and get the same answers.
@@ -101,7 +102,8 @@ struct CollectedReports {
 }
 
 impl LastLook {
-    fn new(life: u64) -> Self {
+    /// `life` distinguishes this run of the node from its earlier ones.
+    pub(crate) fn new(life: u64) -> Self {
         // No run of a node has the number 0, so the lowest bit is set.
         let own = LocalReport { ledger: Ledger::new(life | 1), passages: None, log_bytes: 0 };
         Self {
@@ -114,59 +116,21 @@ impl LastLook {
 
 /// The service that reports on this node and on the whole cluster.
 pub struct StatusService {
-    context: Arc<Context>,
-    records: Arc<Records>,
-    consumer_groups: Arc<ConsumerGroups>,
-    transactions: Arc<Transactions>,
-    placement: Arc<Placement>,
-    ports: Arc<Ports>,
-    scrub_states: ScrubStates,
-    archive: Arc<Archive>,
-    links: Arc<Links>,
-    tokens: Option<Arc<Tokens>>,
-    last_look: LastLook,
-    past: health_history::Memory,
-    bursts: parking_lot::Mutex<Bursts>,
-    traffic: parking_lot::Mutex<traffic::TrafficState>,
-    term_changes: parking_lot::Mutex<term_changes::TermChanges>,
+    pub(crate) context: Arc<Context>,
+    pub(crate) records: Arc<Records>,
+    pub(crate) consumer_groups: Arc<ConsumerGroups>,
+    pub(crate) transactions: Arc<Transactions>,
+    pub(crate) placement: Arc<Placement>,
+    pub(crate) ports: Arc<Ports>,
+    pub(crate) scrub_states: ScrubStates,
+    pub(crate) archive: Arc<Archive>,
+    pub(crate) links: Arc<Links>,
+    pub(crate) tokens: Option<Arc<Tokens>>,
+    pub(crate) last_look: LastLook,
+    pub(crate) past: Memory,
 }
 
 impl StatusService {
-    /// `life` distinguishes this run of the node from its earlier ones.
-    #[allow(clippy::too_many_arguments, reason = "it reports on each of these services")]
-    pub fn new(
-        context: Arc<Context>,
-        records: Arc<Records>,
-        consumer_groups: Arc<ConsumerGroups>,
-        transactions: Arc<Transactions>,
-        placement: Arc<Placement>,
-        ports: Arc<Ports>,
-        scrub_states: ScrubStates,
-        archive: Arc<Archive>,
-        links: Arc<Links>,
-        tokens: Option<Arc<Tokens>>,
-        life: u64,
-    ) -> Self {
-        let (last_look, past) = (LastLook::new(life), health_history::Memory::default());
-        Self {
-            context,
-            records,
-            consumer_groups,
-            transactions,
-            placement,
-            ports,
-            scrub_states,
-            archive,
-            links,
-            tokens,
-            last_look,
-            past,
-            bursts: parking_lot::Mutex::default(),
-            term_changes: parking_lot::Mutex::default(),
-            traffic: parking_lot::Mutex::default(),
-        }
-    }
-
     /// The state of the whole cluster. The metadata and the leaderships are those that this node knows now, so that a caller sees
     /// its own changes. The reports of the nodes are at most a second old.
     pub async fn cluster_snapshot(self: &Arc<Self>) -> Arc<ClusterSnapshot> {
@@ -337,7 +301,7 @@ impl StatusService {
         let mut of_groups = NodeReport::default();
         if !request.without_groups {
             self.report_groups(request, &mut of_groups);
-            of_groups.flows = self.bursts.lock().report(self.uptime_ms(Instant::now()));
+            of_groups.flows = self.past.bursts.lock().report(self.uptime_ms(Instant::now()));
             of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()))
                 .filter(|_| self.past.fullest.lock().allows_forecast());
         }

@@ -90,19 +90,19 @@ impl StatusService {
     ) -> Result<Vec<TrafficFlow>, PeerError> {
         let read = move || {
             self.update_traffic();
-            self.traffic.lock().meters.flows(request.topic.as_deref())
+            self.past.traffic.lock().meters.flows(request.topic.as_deref())
         };
         blocking::compute(read).await.map(|(flows, _)| flows).ok_or_else(|| "this node is stopping".into())
     }
 
     pub(super) fn traffic_counters(&self) -> chronik_status::traffic::Counters {
         self.update_traffic();
-        self.traffic.lock().meters.counters()
+        self.past.traffic.lock().meters.counters()
     }
 
     /// Moves what has been counted into the meters. Visits every connection.
     pub(super) fn update_traffic(&self) {
-        let mut state = self.traffic.lock();
+        let mut state = self.past.traffic.lock();
         let clients = self.ports.traffic.take_record_bytes();
         let (replicated, forwarded) =
             (self.context.groups.take_sent_bytes(), self.records.take_forwarded_bytes());

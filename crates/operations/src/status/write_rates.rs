@@ -29,6 +29,6 @@ pub(super) async fn sample(status: Arc<StatusService>, task: Task) {
                 LogExtent { log_start, high_watermark, bytes: partition.log_bytes() },
             ))
         });
-        status.bursts.lock().sample(status.uptime_ms(Instant::now()), changed);
+        status.past.bursts.lock().sample(status.uptime_ms(Instant::now()), changed);
     }
 }

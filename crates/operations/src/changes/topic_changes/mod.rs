@@ -45,25 +45,14 @@ const MOVED_KEYS: &str =
 
 /// The service that changes topics for operators.
 pub struct TopicChanges {
-    context: Arc<Context>,
-    topics: Arc<Topics>,
-    consumer_groups: Arc<ConsumerGroups>,
-    records: Arc<Records>,
-    dependants: Arc<Dependants>,
+    pub(crate) context: Arc<Context>,
+    pub(crate) topics: Arc<Topics>,
+    pub(crate) consumer_groups: Arc<ConsumerGroups>,
+    pub(crate) records: Arc<Records>,
+    pub(crate) dependants: Arc<Dependants>,
 }
 
 impl TopicChanges {
-    /// Creates the service, which keeps no state of its own.
-    pub fn new(
-        context: Arc<Context>,
-        topics: Arc<Topics>,
-        consumer_groups: Arc<ConsumerGroups>,
-        records: Arc<Records>,
-        dependants: Arc<Dependants>,
-    ) -> Self {
-        Self { context, topics, consumer_groups, records, dependants }
-    }
-
     /// Creates a topic for an operator. The response warns that two replicas survive no failure.
     pub async fn create_topic(
         &self,

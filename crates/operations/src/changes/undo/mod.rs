@@ -32,23 +32,13 @@ use chronik_node::coordinators::groups::ConsumerGroups;
 
 /// The service that undoes changes.
 pub struct Undo {
-    context: Arc<Context>,
-    topic_changes: Arc<TopicChanges>,
-    consumer_groups: Arc<ConsumerGroups>,
-    dependants: Arc<Dependants>,
+    pub(crate) context: Arc<Context>,
+    pub(crate) topic_changes: Arc<TopicChanges>,
+    pub(crate) consumer_groups: Arc<ConsumerGroups>,
+    pub(crate) dependants: Arc<Dependants>,
 }
 
 impl Undo {
-    /// Creates the service from the services whose changes it reverses.
-    pub fn new(
-        context: Arc<Context>,
-        topic_changes: Arc<TopicChanges>,
-        consumer_groups: Arc<ConsumerGroups>,
-        dependants: Arc<Dependants>,
-    ) -> Self {
-        Self { context, topic_changes, consumer_groups, dependants }
-    }
-
     /// Undoes a change of `object`. The response lacks the fields that describe the audit entry.
     pub async fn undo(
         &self,
