@@ -126,14 +126,12 @@ pub enum ArchiveError {
 impl Archive {
     /// `store` is that of a simulation. Fetched objects are kept in `cache_dir`, or in memory.
     pub fn new(
-        context: Arc<Context>,
-        audit: Audit,
         recorder: Arc<Recorder>,
         consumer_groups: Arc<ConsumerGroups>,
-        share_copy: ShareCopy,
         store: Option<Store>,
         cache_dir: Option<PathBuf>,
     ) -> Self {
+        let (context, audit) = (consumer_groups.context.clone(), consumer_groups.audit.clone());
         let config = context.config.object_store.clone();
         let schedule = Schedule::of(config.as_ref().map_or(Duration::MAX, |config| config.keep_deleted));
         let lazy_store = Arc::new(LazyStore::new(config, store));
@@ -145,8 +143,8 @@ impl Archive {
             context,
             audit,
             recorder,
+            share_copy: Arc::new(ShareCopy::new(consumer_groups.clone())),
             consumer_groups,
-            share_copy: Arc::new(share_copy),
             lazy_store,
             remote_reader,
             schedule,

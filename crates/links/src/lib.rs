@@ -81,28 +81,20 @@ struct Remote {
 
 impl Links {
     /// Creates the service, without connecting to any source.
-    pub fn new(
-        context: Arc<Context>,
-        audit: Audit,
-        consumer_groups: Arc<ConsumerGroups>,
-        archive: Arc<Archive>,
-        dialer: Option<Dialer>,
-    ) -> Self {
-        let (remotes, progress, rounds, readiness, verifications, comparisons, promotions) =
-            Default::default();
+    pub fn new(consumer_groups: Arc<ConsumerGroups>, archive: Arc<Archive>, dialer: Option<Dialer>) -> Self {
         Self {
-            context,
-            audit,
+            context: consumer_groups.context.clone(),
+            audit: consumer_groups.audit.clone(),
             consumer_groups,
             archive,
             dialer,
-            remotes,
-            progress,
-            rounds,
-            readiness,
-            verifications,
-            comparisons,
-            promotions,
+            remotes: Mutex::default(),
+            progress: Mutex::default(),
+            rounds: Mutex::default(),
+            readiness: Mutex::default(),
+            verifications: verify::Verifications::default(),
+            comparisons: compare::Comparisons::default(),
+            promotions: promote::Promotions::default(),
         }
     }
 

@@ -19,7 +19,6 @@ use chronik_node::base::context::Context;
 use chronik_node::base::last_lines::LastLines;
 use chronik_node::base::ports::Ports;
 use chronik_node::coordinators::groups::ConsumerGroups;
-use chronik_node::coordinators::share_copy::ShareCopy;
 use chronik_node::coordinators::transactions::Transactions;
 use chronik_node::data::access::Access;
 use chronik_node::data::history::History;
@@ -110,24 +109,9 @@ impl Services {
             records.clone(),
             ports.traffic.clone(),
         ));
-        let transactions =
-            Transactions::new(context.clone(), topics.clone(), consumer_groups.clone(), registrar);
-        let archive = Arc::new(Archive::new(
-            context.clone(),
-            audit.clone(),
-            recorder,
-            consumer_groups.clone(),
-            ShareCopy::new(context.clone(), topics.clone(), records.clone(), consumer_groups.clone()),
-            store,
-            kept_in.clone(),
-        ));
-        let links = Arc::new(Links::new(
-            context.clone(),
-            audit.clone(),
-            consumer_groups.clone(),
-            archive.clone(),
-            dialer,
-        ));
+        let transactions = Transactions::new(consumer_groups.clone(), registrar);
+        let archive = Arc::new(Archive::new(recorder, consumer_groups.clone(), store, kept_in.clone()));
+        let links = Arc::new(Links::new(consumer_groups.clone(), archive.clone(), dialer));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let usage = Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref()));

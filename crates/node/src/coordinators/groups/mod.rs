@@ -60,10 +60,12 @@ pub use share_ops::UNATTENDED_POLL_INTERVAL;
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.
 pub struct ConsumerGroups {
-    context: Arc<Context>,
-    audit: Audit,
-    topics: Arc<Topics>,
-    records: Arc<Records>,
+    /// The parts of the node that all services share.
+    pub context: Arc<Context>,
+    /// Records changes in the audit log.
+    pub audit: Audit,
+    pub(super) topics: Arc<Topics>,
+    pub(super) records: Arc<Records>,
     traffic: Arc<Traffic>,
     /// The sessions of the share consumers that fetch from this node.
     pub share_sessions: ShareSessions,

@@ -29,8 +29,6 @@ use tracing::debug;
 use crate::base::context::Context;
 use crate::base::tasks::Task;
 use crate::coordinators::groups::ConsumerGroups;
-use crate::data::records::Records;
-use crate::data::topics::Topics;
 pub use schedule::REFRESH_INTERVAL;
 use schedule::{LastCopy, States};
 
@@ -49,8 +47,6 @@ const ERROR_LAG_MS: i64 = 60_000;
 /// The service that copies the state of this node's share partitions to `__share_group_state`.
 pub struct ShareCopy {
     context: Arc<Context>,
-    topics: Arc<Topics>,
-    records: Arc<Records>,
     consumer_groups: Arc<ConsumerGroups>,
     /// The partitions with changes that are not copied, and the time of the first, in milliseconds since 1970.
     pending: Mutex<BTreeMap<GroupId, i64>>,
@@ -68,13 +64,9 @@ struct Update {
 
 impl ShareCopy {
     /// Creates the service, which copies nothing until [`Self::run`] is spawned.
-    pub fn new(
-        context: Arc<Context>,
-        topics: Arc<Topics>,
-        records: Arc<Records>,
-        consumer_groups: Arc<ConsumerGroups>,
-    ) -> Self {
-        Self { context, topics, records, consumer_groups, pending: Mutex::default(), error: Mutex::default() }
+    pub fn new(consumer_groups: Arc<ConsumerGroups>) -> Self {
+        let context = consumer_groups.context.clone();
+        Self { context, consumer_groups, pending: Mutex::default(), error: Mutex::default() }
     }
 
     /// The time of the oldest change that is not copied, in milliseconds since 1970.
@@ -124,7 +116,8 @@ impl ShareCopy {
         if updates.is_empty() {
             return Ok(());
         }
-        let topic = self.topics.ensure_state_topic(SHARE_GROUP_STATE).await.map_err(|e| e.to_string())?;
+        let topics = &self.consumer_groups.topics;
+        let topic = topics.ensure_state_topic(SHARE_GROUP_STATE).await.map_err(|e| e.to_string())?;
         if !topic.internal {
             return Err("an ordinary topic has that name; delete it".to_owned());
         }
@@ -183,10 +176,10 @@ impl ShareCopy {
             batch.push(now_ms(), Some(key), value.as_deref());
             batches.push(batch);
         }
+        let records = &self.consumer_groups.records;
         let writes = batches.into_iter().map(|(index, batches)| async move {
             for batch in batches {
-                let appended =
-                    self.records.append_own(topic.partitions[index].group, batch.finish()?, TIMEOUT);
+                let appended = records.append_own(topic.partitions[index].group, batch.finish()?, TIMEOUT);
                 if let Err(failure) = appended.await {
                     return Some((index, format!("its partition {index} responds with {:?}", failure.error)));
                 }

@@ -21,7 +21,6 @@ use std::sync::Arc;
 use crate::base::context::Context;
 use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::state_topic::StateTopic;
-use crate::data::topics::Topics;
 use chronik_cluster::calls::PeerError;
 use chronik_config::settings;
 use chronik_coordinator::transactions::{Partitions, TransactionCoordinator};
@@ -46,12 +45,8 @@ pub struct Transactions {
 
 impl Transactions {
     /// Creates the service, with a coordinator that keeps its state in `__transaction_state`.
-    pub fn new(
-        context: Arc<Context>,
-        topics: Arc<Topics>,
-        groups: Arc<ConsumerGroups>,
-        registrar: Arc<Registrar>,
-    ) -> Arc<Self> {
+    pub fn new(groups: Arc<ConsumerGroups>, registrar: Arc<Registrar>) -> Arc<Self> {
+        let (context, topics) = (groups.context.clone(), groups.topics.clone());
         let log = Arc::new(StateTopic::new(&context, TRANSACTION_STATE));
         let markers = Arc::new(Markers { context: context.clone(), topics, groups });
         let coordinator = TransactionCoordinator::new(
