@@ -136,7 +136,7 @@ impl Archive {
         let schedule = Schedule::of(config.as_ref().map_or(Duration::MAX, |config| config.keep_deleted));
         let lazy_store = Arc::new(LazyStore::new(config, store));
         let remote_reader = Arc::new(RemoteReader::new(&context, lazy_store.clone(), cache_dir));
-        context.partitions.set_remote_log(remote_reader.clone());
+        context.partitions.shared.set_remote_log(remote_reader.clone());
         Self {
             worklist: context.partitions.worklist(),
             writer: timelines::claims::Writer::new(&context),

@@ -28,7 +28,7 @@ use chronik_operations::placement::Placement;
 pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     let Context { live_config, metadata, read_index, groups, liveness, tasks, .. } = &*node.context;
     let context = Arc::downgrade(&node.context);
-    node.context.partitions.set_share_policies(Box::new(move |group| {
+    node.context.partitions.shared.set_share_policies(Box::new(move |group| {
         let context = context.upgrade()?;
         Some(share_policy(&share_settings(&context.config, &context.metadata.image(), group)))
     }));
@@ -122,6 +122,6 @@ async fn run_demotion(context: Arc<Context>, task: Task) {
         config: context.live_config.clone(),
         automation: context.automation.clone(),
     };
-    let commits = || (context.partitions.commits().snapshot(), context.partitions.appended_bytes());
+    let commits = || (context.partitions.shared.commits.snapshot(), context.partitions.appended_bytes());
     demotion.run(commits, || task.succeed()).await;
 }

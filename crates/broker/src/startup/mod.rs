@@ -200,7 +200,7 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
         Partitions::new(config.node_id, groups.clone()),
         Caller::new(peers, liveness.clone(), handlers.clone()),
     );
-    partitions.producer_memory().set_limit(host.resources.producer_state());
+    partitions.shared.producer_memory.set_limit(host.resources.producer_state());
     if let Some(bytes) = host.resources.address_space {
         groups.limit_address_space(bytes / 2);
     }

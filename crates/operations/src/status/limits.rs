@@ -13,7 +13,7 @@ impl StatusService {
         all.extend([
             self.consumer_groups.share_sessions.limit_usage(),
             self.transactions.coordinator.limit_usage(),
-            self.context.partitions.producer_memory().usage(),
+            self.context.partitions.shared.producer_memory.usage(),
         ]);
         all.extend(self.context.groups.address_space_usage());
         if with_cluster {

@@ -58,7 +58,7 @@ impl StatusService {
         let wal = self.context.groups.wal().stats();
         Latencies {
             produce: self.ports.traffic.produce_latency(),
-            commit: self.context.partitions.commits().snapshot(),
+            commit: self.context.partitions.shared.commits.snapshot(),
             fsync: Latency::counted(&FSYNC_BUCKETS_US, &wal.fsync_buckets, wal.fsync_total),
         }
     }

@@ -57,7 +57,7 @@ impl StatusService {
         let image = self.context.metadata.image();
         let groups = self.context.groups.all();
         let led: Vec<GroupId> = groups.iter().filter(|g| g.leads().is_some()).map(|g| g.id()).collect();
-        let commits = self.context.partitions.commits().snapshot();
+        let commits = self.context.partitions.shared.commits.snapshot();
         let wal = self.context.groups.wal().stats();
         let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use chronik_util::LatencyHistogram;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::RwLock;
@@ -23,7 +22,7 @@ use chronik_cluster::view::raft_id;
 use chronik_metadata::{
     BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Replica, TRANSACTION_STATE, Topic, brokers_of,
 };
-use chronik_partition::{ChangedPartitions, LivePartition, NodeWide, PartitionMachine, RemoteLogReader};
+use chronik_partition::{LivePartition, NodeWide, PartitionMachine};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
 use worklist::{Worklist, Worklists};
 
@@ -49,7 +48,8 @@ pub struct Partitions {
     kept: Arc<RwLock<KeptGroups>>,
     /// The removals of logs that are not durable yet.
     removals: TaskTracker,
-    shared: Arc<NodeWide>,
+    /// The state and the counters that all partitions share.
+    pub shared: Arc<NodeWide>,
     worklists: Worklists,
 }
 
@@ -58,21 +58,6 @@ impl Partitions {
     pub fn new(me: BrokerId, groups: Groups) -> Self {
         let (running, failures, lost_logs, released, kept, removals, shared, worklists) = Default::default();
         Self { me, groups, running, failures, lost_logs, released, kept, removals, shared, worklists }
-    }
-
-    /// Says where the records are that the disks no longer have.
-    pub fn set_remote_log(&self, older: Arc<dyn RemoteLogReader>) {
-        self.shared.set_remote_log(older);
-    }
-
-    /// See [`NodeWide::set_share_policies`].
-    pub fn set_share_policies(&self, policies: chronik_partition::SharePolicies) {
-        self.shared.set_share_policies(policies);
-    }
-
-    /// See [`NodeWide::set_lock_sender`].
-    pub fn set_lock_sender(&self, sender: chronik_partition::LockSender) {
-        self.shared.set_lock_sender(sender);
     }
 
     /// The partition of that group, if it runs on this node.
@@ -175,26 +160,6 @@ impl Partitions {
             }
         };
         tokio::select! { () = self.groups.wait_for_failure() => {}, () = self.released.notified() => {}, () = pause => {} }
-    }
-
-    /// How long proposals took until they were committed and answered, over all partitions that this node led.
-    pub fn commits(&self) -> &LatencyHistogram {
-        &self.shared.commits
-    }
-
-    /// Returns the memory budget for producer state, which all replicas of this node share.
-    pub fn producer_memory(&self) -> &chronik_partition::ProducerMemory {
-        &self.shared.producer_memory
-    }
-
-    /// The partitions, led or not, whose share state or leader may have changed.
-    pub fn share_changes(&self) -> &ChangedPartitions {
-        &self.shared.share_changes
-    }
-
-    /// Those of them in which records wait for their dead letters.
-    pub fn dead_letters(&self) -> &ChangedPartitions {
-        &self.shared.dead_letters
     }
 
     /// Bytes of record batches that were committed, over all partitions while this node led them.

@@ -43,7 +43,8 @@ impl DeadLetterErrors {
 
 /// Writes the pending dead letters of each marked partition, and keeps the failures in `errors`.
 pub async fn run(writer: Writer, errors: Arc<DeadLetterErrors>, task: Task) {
-    let (marked, permits) = (writer.context.partitions.dead_letters(), Semaphore::new(PARALLEL_PARTITIONS));
+    let marked = &writer.context.partitions.shared.dead_letters;
+    let permits = Semaphore::new(PARALLEL_PARTITIONS);
     let mut drains = FuturesUnordered::new();
     let (mut active, mut marked_again) = (BTreeSet::new(), BTreeSet::new());
     // After a restart of this task, the marks of the partitions that it was working on are gone.

@@ -86,7 +86,7 @@ impl ShareCopy {
         let (mut copies, mut refresh_at) = (BTreeMap::new(), Instant::now() + REFRESH_INTERVAL);
         loop {
             let wake_at = if self.pending.lock().is_empty() { refresh_at } else { Instant::now() };
-            let changes = timeout_at(wake_at, self.context.partitions.share_changes().take());
+            let changes = timeout_at(wake_at, self.context.partitions.shared.share_changes.take());
             let mut changed = changes.await.unwrap_or_default();
             if Instant::now() >= refresh_at {
                 refresh_at = Instant::now() + REFRESH_INTERVAL;

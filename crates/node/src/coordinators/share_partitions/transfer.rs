@@ -67,7 +67,7 @@ impl SharePartitions {
     /// Lets this node's partitions send their locks.
     pub fn enable_lock_transfers(&self) {
         let context = Arc::downgrade(&self.context);
-        self.context.partitions.set_lock_sender(Box::new(move |brokers, locks| {
+        self.context.partitions.shared.set_lock_sender(Box::new(move |brokers, locks| {
             let context = context.upgrade();
             async move {
                 if let Some(context) = context {
