@@ -6,6 +6,7 @@ use std::time::Duration;
 use chronik_kafka::telemetry::Figure;
 use chronik_util::Latency;
 use chronik_vitals::ClientTotals;
+use chronik_wal::{FSYNC_BUCKETS_US, Stats};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 use prometheus_client::registry::Registry;
@@ -13,9 +14,7 @@ use prometheus_client::registry::Registry;
 use super::audience::Audience;
 use super::definitions::{self as table, Family};
 use super::sheet::{Histogram, Number, Sheet};
-use chronik_node::base::metrics::{
-    FollowerLag, FsyncTimes, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics,
-};
+use chronik_node::base::metrics::{FollowerLag, GroupLag, LinkMetrics, MetricsSnapshot, PartitionMetrics};
 
 /// Renders a snapshot as `OpenMetrics` text on a blocking thread, because thousands of partitions take milliseconds.
 ///
@@ -123,19 +122,20 @@ fn wal(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
     sheet.one(&table::WAL_FLUSHES, wal.map(|wal| wal.flushes))?;
     sheet.one(&table::WAL_FRAMES, wal.map(|wal| wal.frames))?;
     sheet.one(&table::WAL_WRITTEN, wal.map(|wal| wal.bytes))?;
-    sheet.one(&table::WAL_DISK, metrics.wal_disk_bytes)?;
+    sheet.one(&table::WAL_DISK, wal.map(|wal| wal.disk_bytes + wal.segment_bytes))?;
     sheet.one(&table::WAL_UNSORTED, metrics.wal_unsorted_bytes)?;
-    sheet.one(&table::WAL_RELOCATED, metrics.wal_relocated_bytes)?;
-    sheet.one(&table::WAL_CACHE, metrics.wal_cache_bytes)?;
-    sheet.histograms(&table::WAL_FSYNC, metrics.wal_fsync.iter().map(|f| ([], f.into())))
+    sheet.one(&table::WAL_RELOCATED, wal.map(|wal| wal.relocated_bytes))?;
+    sheet.one(&table::WAL_CACHE, wal.map(|wal| wal.cache_bytes))?;
+    sheet.histograms(&table::WAL_FSYNC, wal.iter().map(|wal| ([], fsync_times(wal))))
 }
 
 fn machine(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
     let process = metrics.process;
     sheet.one(&table::DISK_FREE, metrics.disk_free_bytes)?;
-    let activities = || metrics.disk_activities.iter().map(|it| ([it.name.to_owned()], it));
-    sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.bytes)))?;
-    sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.requests)))?;
+    let activities =
+        || metrics.disk_activities.iter().map(|(activity, it)| ([activity.name().to_owned()], it));
+    sheet.each(&table::DISK_BYTES, activities().map(|(name, it)| (name, it.traffic.bytes)))?;
+    sheet.each(&table::DISK_REQUESTS, activities().map(|(name, it)| (name, it.traffic.requests)))?;
     sheet.each(&table::DISK_PAUSE, activities().map(|(name, it)| (name, it.pause.as_millis() as u64)))?;
     sheet.one(&table::RECORDS_REFUSED, metrics.records_refused.map(u64::from))?;
     sheet.one(&table::DISK_TOTAL, metrics.disk_total_bytes)?;
@@ -330,12 +330,9 @@ impl From<&Latency> for Histogram {
     }
 }
 
-impl From<&FsyncTimes> for Histogram {
-    fn from(times: &FsyncTimes) -> Self {
-        let seconds = |micros: &u64| Duration::from_micros(*micros).as_secs_f64();
-        let bounds = times.limits_us.iter().map(seconds).chain([f64::INFINITY]);
-        let buckets: Vec<_> = bounds.zip(times.counts.iter().copied()).collect();
-        let count = buckets.iter().map(|(_, count)| count).sum();
-        Self { sum: times.total.as_secs_f64(), count, buckets }
-    }
+fn fsync_times(wal: &Stats) -> Histogram {
+    let seconds = |micros: &u64| Duration::from_micros(*micros).as_secs_f64();
+    let bounds = FSYNC_BUCKETS_US.iter().map(seconds).chain([f64::INFINITY]);
+    let buckets = bounds.zip(wal.fsync_buckets).collect();
+    Histogram { sum: wal.fsync_total.as_secs_f64(), count: wal.fsync_buckets.iter().sum(), buckets }
 }

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use chronik_node::base::metrics::{
-    ArchiveMetrics, DiskActivity, FollowerLag, FsyncTimes, GroupLag, GroupMetrics, LinkMetrics,
-    MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics,
-    VolumeMetrics, WalMetrics,
+    ArchiveMetrics, FollowerLag, GroupLag, GroupMetrics, LinkMetrics, MetricsSnapshot, PartitionCounts,
+    PartitionMetrics, PeerRpc, ProcessMetrics, ShareMetrics, TaskMetrics, VolumeMetrics,
 };
 use chronik_util::LatencyHistogram;
+use chronik_wal::{Activity, Cost, Stats};
 
 use crate::metrics::{Audience, FAMILIES, Family, Kind, Total, metrics_text, render_metrics};
 use chronik_kafka::TrafficReport;
@@ -82,22 +82,30 @@ fn everything() -> MetricsSnapshot {
             errors: Some(5),
             corrupt_messages: 6,
         }],
-        wal: Some(WalMetrics { flushes: 1, frames: 2, bytes: 3 }),
-        wal_disk_bytes: Some(10),
-        wal_relocated_bytes: Some(12),
-        wal_unsorted_bytes: Some(13),
-        disk_activities: vec![DiskActivity {
-            name: "scrub",
-            requests: 2,
-            bytes: 8192,
-            pause: Duration::from_secs(1),
-        }],
-        wal_cache_bytes: Some(64),
-        wal_fsync: Some(FsyncTimes {
-            limits_us: &[50, 400],
-            counts: vec![1, 2, 3],
-            total: Duration::from_millis(1500),
+        wal: Some(Stats {
+            flushes: 1,
+            frames: 2,
+            bytes: 3,
+            disk_bytes: 6,
+            segment_bytes: 4,
+            relocated_bytes: 12,
+            cache_bytes: 64,
+            // Up to 50 µs, up to 400 µs, and beyond the last bound.
+            fsync_buckets: std::array::from_fn(|bucket| match bucket {
+                0 => 1,
+                6 => 2,
+                24 => 3,
+                _ => 0,
+            }),
+            fsync_total: Duration::from_millis(1500),
+            ..Stats::default()
         }),
+        wal_unsorted_bytes: Some(13),
+        disk_activities: vec![(Activity::Scrub, {
+            let mut cost = Cost { pause: Duration::from_secs(1), ..Cost::default() };
+            (cost.traffic.requests, cost.traffic.bytes) = (2, 8192);
+            cost
+        })],
         replica_moves: Some(13),
         partition_counts: Some(PartitionCounts { leaderless: 21, under_replicated: 22, under_min_isr: 23 }),
         damaged: Some(24),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_util::Latency;
+use chronik_wal::{Activity, Cost};
 
 use chronik_kafka::TrafficReport;
 use chronik_kafka::telemetry::FiguresByClient;
@@ -27,20 +28,12 @@ pub struct MetricsSnapshot {
     pub snapshot_size_bytes: Option<u64>,
     /// The Raft messages to each other node.
     pub rpc: Vec<PeerRpc>,
-    /// The WAL.
-    pub wal: Option<WalMetrics>,
-    /// Size of the WAL's files now, preallocated space included.
-    pub wal_disk_bytes: Option<u64>,
+    /// The counters of the WAL since this node started, and its present sizes.
+    pub wal: Option<chronik_wal::Stats>,
     /// Bytes that wait to be sorted by partition.
     pub wal_unsorted_bytes: Option<u64>,
     /// The disk traffic beside the flushes.
-    pub disk_activities: Vec<DiskActivity>,
-    /// Bytes written to segments, since this node started.
-    pub wal_relocated_bytes: Option<u64>,
-    /// Size of the cache of recent records now.
-    pub wal_cache_bytes: Option<u64>,
-    /// How long flushes to disk took, since this node started.
-    pub wal_fsync: Option<FsyncTimes>,
+    pub disk_activities: Vec<(Activity, Cost)>,
     /// Partitions that are being moved, in the whole cluster.
     pub replica_moves: Option<u64>,
     /// Partitions in a bad state, in the whole cluster.
@@ -193,29 +186,6 @@ pub struct ShareMetrics {
     pub discarded: std::collections::BTreeMap<String, u64>,
 }
 
-/// Counters of the WAL since this node started.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct WalMetrics {
-    /// Flushes to disk.
-    pub flushes: u64,
-    /// Frames written.
-    pub frames: u64,
-    /// Bytes written.
-    pub bytes: u64,
-}
-
-/// A histogram of the duration of flushes to disk.
-#[derive(Debug, Clone)]
-pub struct FsyncTimes {
-    /// Upper limits of the buckets, in microseconds, ascending.
-    pub limits_us: &'static [u64],
-    /// The number of flushes in each bucket, not cumulative. There is one more count than limits, for flushes that
-    /// took longer than the last limit.
-    pub counts: Vec<u64>,
-    /// The total duration of all flushes.
-    pub total: Duration,
-}
-
 /// One replica on this node.
 #[derive(Debug, Clone)]
 pub struct PartitionMetrics {
@@ -282,19 +252,6 @@ pub struct LinkMetrics {
     pub written_partitions: u64,
     /// Bytes of batches that were fetched.
     pub fetched_bytes: u64,
-}
-
-/// What one kind of work has taken from the disk since this node started.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DiskActivity {
-    /// The name of the work.
-    pub name: &'static str,
-    /// Its requests.
-    pub requests: u64,
-    /// Their bytes.
-    pub bytes: u64,
-    /// The pauses that the disk budget has demanded for them.
-    pub pause: Duration,
 }
 
 /// The outcomes of a background task.

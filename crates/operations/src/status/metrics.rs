@@ -15,15 +15,12 @@ use chronik_coordinator::GroupReport;
 use chronik_metadata::MetadataImage;
 use chronik_node::base::machine;
 use chronik_node::base::metrics::{
-    DiskActivity, FollowerLag, FsyncTimes, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics,
-    PeerRpc, ProcessMetrics, WalMetrics,
+    FollowerLag, GroupMetrics, MetricsSnapshot, PartitionCounts, PartitionMetrics, PeerRpc, ProcessMetrics,
 };
 use chronik_node::coordinators::groups::TopicLag;
 use chronik_partition::LivePartition;
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::{ClusterSnapshot, views};
-use chronik_wal::FSYNC_BUCKETS_US;
-use chronik_wal::{Activity, Cost};
 
 /// The most partitions, and the most committed offsets, that have metrics. The help texts of the metrics that count the omitted
 /// ones name this number too.
@@ -58,7 +55,6 @@ impl StatusService {
         let groups = self.context.groups.all();
         let led: Vec<GroupId> = groups.iter().filter(|g| g.leads().is_some()).map(|g| g.id()).collect();
         let commits = self.context.partitions.shared.commits.snapshot();
-        let wal = self.context.groups.wal().stats();
         let disk = self.context.groups.wal().disk_space().ok();
         let (partitions, omitted) = self.partition_metrics(&image);
         let terms = partitions.iter().filter_map(|it| Some(((it.topic.clone(), it.partition), it.term?)));
@@ -77,17 +73,9 @@ impl StatusService {
             elections: Some(self.context.liveness.elections_won()),
             snapshot_size_bytes: self.context.groups.get(METADATA_GROUP).and_then(|g| g.snapshot_bytes()),
             rpc: self.rpc_metrics(),
-            wal: Some(WalMetrics { flushes: wal.flushes, frames: wal.frames, bytes: wal.bytes }),
-            wal_disk_bytes: Some(wal.disk_bytes + wal.segment_bytes),
+            wal: Some(self.context.groups.wal().stats()),
             wal_unsorted_bytes: self.context.groups.wal().sort_backlog().map(|backlog| backlog.bytes),
-            disk_activities: self.context.groups.wal().disk_costs().map(disk_activity).collect(),
-            wal_relocated_bytes: Some(wal.relocated_bytes),
-            wal_cache_bytes: Some(wal.cache_bytes),
-            wal_fsync: Some(FsyncTimes {
-                limits_us: &FSYNC_BUCKETS_US,
-                counts: wal.fsync_buckets.to_vec(),
-                total: wal.fsync_total,
-            }),
+            disk_activities: self.context.groups.wal().disk_costs().collect(),
             replica_moves: Some(image.moves().count() as u64),
             partition_counts: Some(Self::partition_counts(&cluster)),
             damaged: Some(self.context.partitions.unsound().len() as u64),
@@ -250,8 +238,4 @@ fn process_metrics() -> Option<ProcessMetrics> {
         cores: machine::cores(),
         memory_total_bytes: machine::memory_total(),
     })
-}
-
-fn disk_activity((activity, Cost { traffic, pause }): (Activity, Cost)) -> DiskActivity {
-    DiskActivity { name: activity.name(), requests: traffic.requests, bytes: traffic.bytes, pause }
 }

@@ -74,15 +74,21 @@ fn written_bytes(metrics: &MetricsSnapshot) -> u64 {
 fn has_had_effect(part: Part, before: &MetricsSnapshot, now: &MetricsSnapshot) -> bool {
     let counter = |metrics: &MetricsSnapshot| {
         let activities = metrics.disk_activities.iter();
-        let bytes_of = |name| activities.clone().filter(|it| it.name == name).map(|it| it.bytes).sum::<u64>();
+        let bytes_of = |name| {
+            activities
+                .clone()
+                .filter(|(it, _)| it.name() == name)
+                .map(|(_, cost)| cost.traffic.bytes)
+                .sum::<u64>()
+        };
         match part {
             Part::Archive => metrics.archive.as_ref().map_or(0, |archive| archive.uploaded_bytes),
             Part::Sorting => bytes_of("sorting"),
             Part::Erasure => bytes_of("reclaim"),
             Part::SmallFiles => written_bytes(metrics) / SMALL_FILE_BYTES,
-            Part::SmallBuffers => activities.map(|it| it.bytes).sum(),
-            Part::DiskBudget => activities.map(|it| it.pause.as_millis() as u64).sum(),
-            Part::SecondVolume => metrics.wal_relocated_bytes.unwrap_or(0),
+            Part::SmallBuffers => activities.map(|(_, cost)| cost.traffic.bytes).sum(),
+            Part::DiskBudget => activities.map(|(_, cost)| cost.pause.as_millis() as u64).sum(),
+            Part::SecondVolume => metrics.wal.map_or(0, |wal| wal.relocated_bytes),
             Part::Scrub => metrics.scrub_read_bytes.unwrap_or(0),
             Part::FiniteResources => written_bytes(metrics),
             _ => 0,
