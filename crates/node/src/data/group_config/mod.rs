@@ -112,6 +112,11 @@ pub(crate) fn dead_letter_prefix(config: &NodeConfig) -> String {
     config.get(&settings::DEAD_LETTER_TOPIC_PREFIX).unwrap_or_else(|| "dlq.".to_owned())
 }
 
+/// The names and values of the node's settings that are the defaults of groups.
+pub(crate) fn node_defaults(config: &NodeConfig) -> impl Iterator<Item = (String, u64)> {
+    NUMBERS.into_iter().map(|setting| (format!("group.{}", setting.name), config.get(setting.of_node)))
+}
+
 /// Describes the settings of a group.
 pub(crate) fn describe(
     config: &NodeConfig,

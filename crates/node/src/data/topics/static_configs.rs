@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::data::group_config;
 use chronik_config::{KafkaListener, Key, NodeConfig, settings};
 use chronik_kafka::backend::ConfigKind::{Boolean, Int, List, Long};
 use chronik_kafka::backend::{ConfigEntry, ConfigKind, ConfigSource};
@@ -22,7 +23,6 @@ pub(super) fn static_configs(
     // Rounded up, so that no tool reports that records are not kept at all.
     let hours = retention_ms.map_or(-1, |ms| i32::try_from(ms.div_ceil(3_600_000)).unwrap_or(i32::MAX));
     let upkeep = &config.upkeep;
-    let number = |key: &Key<u64>| config.get(key).to_string();
     let millis = |key: &Key<Duration>| config.get(key).as_millis().to_string();
     let entries = [
         ("advertised.listeners", list(|listener| url(listener, &listener.advertise)), List),
@@ -42,54 +42,20 @@ pub(super) fn static_configs(
         ),
         (
             "errors.deadletterqueue.topic.name.prefix",
-            crate::data::group_config::dead_letter_prefix(config),
+            group_config::dead_letter_prefix(config),
             ConfigKind::String,
         ),
-        (
-            "group.consumer.assignment.interval.ms",
-            number(&settings::GROUP_CONSUMER_ASSIGNMENT_INTERVAL_MS),
-            Int,
-        ),
-        (
-            "group.consumer.heartbeat.interval.ms",
-            number(&settings::GROUP_CONSUMER_HEARTBEAT_INTERVAL_MS),
-            Int,
-        ),
         ("group.consumer.max.size", config.get(&settings::GROUP_CONSUMER_MAX_SIZE).to_string(), Int),
-        ("group.consumer.session.timeout.ms", number(&settings::GROUP_CONSUMER_SESSION_TIMEOUT_MS), Int),
         ("group.initial.rebalance.delay.ms", millis(&settings::GROUP_INITIAL_REBALANCE_DELAY), Int),
         ("group.max.session.timeout.ms", millis(&settings::GROUP_MAX_SESSION_TIMEOUT), Int),
         ("group.max.size", config.get(&settings::GROUP_MAX_SIZE).to_string(), Int),
         ("group.min.session.timeout.ms", millis(&settings::GROUP_MIN_SESSION_TIMEOUT), Int),
-        ("group.share.assignment.interval.ms", number(&settings::GROUP_SHARE_ASSIGNMENT_INTERVAL_MS), Int),
-        ("group.share.delivery.count.limit", number(&settings::GROUP_SHARE_DELIVERY_COUNT_LIMIT), Int),
-        ("group.share.heartbeat.interval.ms", number(&settings::GROUP_SHARE_HEARTBEAT_INTERVAL_MS), Int),
         (
             "group.share.max.share.sessions",
             config.get(&settings::GROUP_SHARE_MAX_SHARE_SESSIONS).to_string(),
             Int,
         ),
         ("group.share.max.size", config.get(&settings::GROUP_SHARE_MAX_SIZE).to_string(), Int),
-        (
-            "group.share.partition.max.record.locks",
-            number(&settings::GROUP_SHARE_PARTITION_MAX_RECORD_LOCKS),
-            Int,
-        ),
-        ("group.share.record.lock.duration.ms", number(&settings::GROUP_SHARE_RECORD_LOCK_DURATION_MS), Int),
-        ("group.share.session.timeout.ms", number(&settings::GROUP_SHARE_SESSION_TIMEOUT_MS), Int),
-        (
-            "group.streams.assignment.interval.ms",
-            number(&settings::GROUP_STREAMS_ASSIGNMENT_INTERVAL_MS),
-            Int,
-        ),
-        ("group.streams.heartbeat.interval.ms", number(&settings::GROUP_STREAMS_HEARTBEAT_INTERVAL_MS), Int),
-        (
-            "group.streams.initial.rebalance.delay.ms",
-            number(&settings::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS),
-            Int,
-        ),
-        ("group.streams.num.standby.replicas", number(&settings::GROUP_STREAMS_NUM_STANDBY_REPLICAS), Int),
-        ("group.streams.session.timeout.ms", number(&settings::GROUP_STREAMS_SESSION_TIMEOUT_MS), Int),
         (
             "listener.security.protocol.map",
             list(|listener| format!("{}:{}", listener.name.to_uppercase(), protocol(listener))),
@@ -121,8 +87,12 @@ pub(super) fn static_configs(
         // access.
         read_only("delete.topic.enable", Some(true.to_string()), Boolean, ConfigSource::Default),
     ];
-    let entry = |(name, value, kind)| read_only(name, Some(value), kind, ConfigSource::StaticBroker);
-    entries.into_iter().map(entry).chain(others).collect()
+    let entry = |name: &str, value, kind| read_only(name, Some(value), kind, ConfigSource::StaticBroker);
+    let mut all = Vec::from(entries.map(|(name, value, kind)| entry(name, value, kind)));
+    all.extend(group_config::node_defaults(config).map(|(name, it)| entry(&name, it.to_string(), Int)));
+    all.sort_by(|one, other| one.name.cmp(&other.name));
+    all.extend(others);
+    all
 }
 
 fn url(listener: &KafkaListener, address: &HostPort) -> String {
