@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::ArchiveUnavailable;
+use chronik_admin_types::ErrorCode::{ArchiveUnavailable, NoArchive};
 use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification, MetadataVerification};
 use futures::FutureExt;
 use tokio::time::Instant;
@@ -14,7 +14,6 @@ use uuid::Uuid;
 
 use super::Archive;
 use super::live_log::{ArchivedOffsets, LeaderLog};
-use super::restore::{lost, no_archive};
 use chronik_archive::compare::LiveLog;
 use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
@@ -24,7 +23,7 @@ use chronik_archive::verify::{
 use chronik_archive::{Store, StoreError};
 use chronik_metadata::{Restoring, is_tiered};
 use chronik_node::base::caller::Caller;
-use chronik_node::base::errors::{ServiceError, partition_named, unavailable};
+use chronik_node::base::errors::{ServiceError, conflict, partition_named, unavailable};
 use chronik_raft::GroupId;
 
 /// How long the tails are remembered after a request.
@@ -52,9 +51,7 @@ impl Archive {
     pub async fn clusters(&self) -> Result<ArchivedClusters, ServiceError> {
         let store = self.store_for_operators().await?;
         let image = self.context.metadata.image();
-        let clusters = clusters(&store, image.timeline().filter(|_| self.fork().is_none()))
-            .await
-            .map_err(|e| lost(&e))?;
+        let clusters = clusters(&store, image.timeline().filter(|_| self.fork().is_none())).await?;
         Ok(ArchivedClusters { clusters: clusters.into_iter().map(cluster_view).collect() })
     }
 
@@ -73,7 +70,7 @@ impl Archive {
             let running = steps.remove(&key).map(|(step, _)| step);
             let caller = caller.clone();
             let work = async move { archive.verify(&topic, partition, from, &caller).await };
-            let stopped = || Err(lost(&StoreError::Refused("the node is stopping".to_owned())));
+            let stopped = || Err(StoreError::Refused("the node is stopping".to_owned()).into());
             let step = running.or_else(|| (steps.len() < MAX_STEPS).then(|| begin(work, stopped)));
             steps.extend(step.clone().map(|step| (key.clone(), (step, Instant::now()))));
             step
@@ -104,10 +101,9 @@ impl Archive {
         if let Some(assigned) = topic.partitions.get(partition as usize).filter(|_| !is_tiered(topic))
             && let Some(source) = assigned.restoring.as_ref().filter(|source| source.follows)
         {
-            let verified = self.verify_followed(&store, assigned.group, source, from).await;
-            return verified.map(verification_view).map_err(|e| lost(&e));
+            return Ok(verification_view(self.verify_followed(&store, assigned.group, source, from).await?));
         }
-        self.check_claims(&store, cluster).await.map_err(|e| lost(&e))?;
+        self.check_claims(&store, cluster).await?;
         if let Some(source) = image.timelines().source(topic.id, partition) {
             let detail = format!("topic {} is still being copied from timeline {}", topic.name, source.name);
             return Err(unavailable(
@@ -132,16 +128,14 @@ impl Archive {
             },
             None => (ArchivedOffsets::default(), None, None),
         };
-        let mut log = self.log_to_verify(&store, cluster, topic.id, partition).await.map_err(|e| lost(&e))?;
-        let Extent { mut start, mut end, .. } =
-            log.extent(&store).await.map_err(|e| lost(&e))?.unwrap_or_default();
+        let mut log = self.log_to_verify(&store, cluster, topic.id, partition).await?;
+        let Extent { mut start, mut end, .. } = log.extent(&store).await?.unwrap_or_default();
         log.ignore_tails_below(expected.settled);
         (start, end) = (start.max(expected.start), end.max(expected.end));
         // Retention may have deleted records during the listing.
         start = start.max(live.map_or(0, |live| live.bounds().0));
         let compared = leader.as_ref().map(|leader| leader as &dyn LiveLog);
-        let mut verified =
-            read_back(&store, &log, start.max(from)..end, compared).await.map_err(|e| lost(&e))?;
+        let mut verified = read_back(&store, &log, start.max(from)..end, compared).await?;
         verified.comparison_error = leader_error.or(verified.comparison_error);
         if let Some(leader) = leader.filter(|_| verified.missing > 0) {
             leader.relist().await;
@@ -172,7 +166,7 @@ impl Archive {
             return Ok(MetadataVerification { lacks_settings: true, ..MetadataVerification::default() });
         };
         let MetadataReadBack { lacks_settings, damaged, without_checksum, last } =
-            read_back_metadata(&store, cluster, after).await.map_err(|e| lost(&e))?;
+            read_back_metadata(&store, cluster, after).await?;
         Ok(MetadataVerification { lacks_settings, damaged, without_checksum, last })
     }
 
@@ -204,9 +198,10 @@ impl Archive {
 
     pub(super) async fn store_for_operators(&self) -> Result<Store, ServiceError> {
         if self.context.config.object_store.is_none() {
-            return Err(no_archive());
+            let hint = "set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes: see backup.md in the guide";
+            return Err(conflict(NoArchive, "no object store is configured", hint));
         }
-        self.store().await.map_err(|e| lost(&e))
+        Ok(self.store().await?)
     }
 }
 

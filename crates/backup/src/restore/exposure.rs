@@ -12,7 +12,7 @@ use chronik_archive::standby::followed;
 use chronik_metadata::Command;
 use chronik_node::base::caller::Caller;
 
-use super::{TIMEOUT, lost};
+use super::TIMEOUT;
 use crate::Archive;
 use chronik_node::base::errors::{ErrorKind, ServiceError};
 use chronik_node::data::exposure::{can_store_acceptance, protection, reject};
@@ -58,7 +58,7 @@ impl Archive {
         store: &Store,
         cluster: &str,
     ) -> Result<(), ServiceError> {
-        let theirs = settings::read(store, cluster, None).await.map_err(|e| lost(&e))?.unwrap_or_default();
+        let theirs = settings::read(store, cluster, None).await?.unwrap_or_default();
         reject(&self.context, &self.exposed_by_standby(&theirs), FLAG)
     }
 

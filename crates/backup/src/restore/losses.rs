@@ -228,8 +228,8 @@ impl Archive {
         dry_run: bool,
     ) -> Result<RestoreResult, ServiceError> {
         let mut search = Search::new(store, &cluster);
-        search.refresh(|_, _| true).await.map_err(|e| lost(&e))?;
-        let losses = self.standby_losses(&search, Some(&Plan::default())).await.map_err(|e| lost(&e))?;
+        search.refresh(|_, _| true).await?;
+        let losses = self.standby_losses(&search, Some(&Plan::default())).await?;
         if !dry_run {
             self.accept_gaps(losses.iter().map(|(group, loss)| (*group, loss.end)).collect()).await?;
         }

@@ -23,9 +23,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::{
-    ArchiveUnavailable, InvalidRequest, NoArchive, NotEmpty, Standby, UnknownCluster, UnknownTopic,
-};
+use chronik_admin_types::ErrorCode::{InvalidRequest, NotEmpty, Standby, UnknownCluster, UnknownTopic};
 use chronik_admin_types::v1::{Hazard, RestoreRequest, RestoreResult, Right, Role};
 use chronik_util::{CommandLine, nearest};
 use tracing::warn;
@@ -42,7 +40,7 @@ use chronik_archive::{Store, StoreError, timelines};
 use chronik_history::Consequences;
 use chronik_metadata::{CONSUMER_OFFSETS, Command, SHARE_GROUP_STATE_ID};
 use chronik_node::base::caller::Caller;
-use chronik_node::base::errors::{ServiceError, conflict, listed, shortened, unavailable, unknown};
+use chronik_node::base::errors::{ServiceError, conflict, listed, shortened, unknown};
 use losses::{PlannedTopic, include_tiered};
 use offsets::{Committed, are_copies, committed};
 pub(super) use topics::Goal;
@@ -80,10 +78,7 @@ impl Archive {
         request: RestoreRequest,
         caller: Caller,
     ) -> Result<RestoreResult, ServiceError> {
-        if self.context.config.object_store.is_none() {
-            return Err(no_archive());
-        }
-        let store = self.store().await.map_err(|e| lost(&e))?;
+        let store = self.store_for_operators().await?;
         let cluster = self.cluster_of(&store, &request).await?;
         let RestoreRequest { topic, new_name, at_ms, follow, dry_run, accept_loss, accept_exposure, .. } =
             request.clone();
@@ -121,7 +116,7 @@ impl Archive {
                 self.accept_standby_exposure().await?;
             }
         }
-        let found = settings::read(&store, &cluster, at_ms).await.map_err(|e| lost(&e))?;
+        let found = settings::read(&store, &cluster, at_ms).await?;
         let image = self.context.metadata.image();
         let naming_earlier = |error: ServiceError| match image.timelines().earlier().last() {
             Some(earlier) if image.timeline() == Some(&cluster) => {
@@ -165,7 +160,7 @@ impl Archive {
             tiered.push(if is_live { self.tiered_offsets(from).await } else { Vec::new() });
         }
         let wanted = searched(&settings, &chosen);
-        let search = Search::begin(store, &cluster, &wanted, at_ms).await.map_err(|e| lost(&e))?;
+        let search = Search::begin(store, &cluster, &wanted, at_ms).await?;
         let (mut with_offsets, mut report) =
             (BTreeSet::new(), RestoreResult { cluster: cluster.clone(), ..RestoreResult::default() });
         let mut gaps = Vec::from_iter(corruption_warning(&search));
@@ -173,19 +168,19 @@ impl Archive {
             gaps.push(NO_HISTORY.to_owned());
         }
         let planned = self.plan(&search, &settings, &chosen, follows, &mut report.warnings, &mut gaps);
-        let (plan, groups) = planned.await.map_err(|e| lost(&e))?;
+        let (plan, groups) = planned.await?;
         let goal = if follows { Goal::Follow(&settings) } else { Goal::Restore(&plan) };
         // A single topic, or an earlier time: an operator who restores old records wants to read them, so
         // they must not expire.
         let keeps_all = topic.is_some() || at_ms.is_some();
         let mut shares = shares::ArchivedShares::of(chosen.iter().map(|topic| topic.id));
-        shares.read(&search).await.map_err(|e| lost(&e))?;
+        shares.read(&search).await?;
         gaps.extend(shares.warning());
         let names: Vec<_> =
             chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
         let (mut topics, mut unobstructed, mut stopping) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for ((from, name), tiered) in chosen.iter().zip(&names).zip(&tiered) {
-            let mut partitions = self.extents(&search, &cluster, from, goal).await.map_err(|e| lost(&e))?;
+            let mut partitions = self.extents(&search, &cluster, from, goal).await?;
             for (partition, tiered) in partitions.iter_mut().zip(tiered) {
                 include_tiered(partition, tiered);
             }
@@ -199,7 +194,7 @@ impl Archive {
             let leaders_check = !accept_loss && begun.is_none() && self.stops_at_gaps();
             let depth = if leaders_check && !dry_run { Depth::Listing } else { Depth::Records };
             let planned =
-                self.plan_topic(&search, from, partitions, goal, depth).await.map_err(|e| lost(&e))?;
+                self.plan_topic(&search, from, partitions, goal, depth).await?;
             let losses: Vec<_> = planned.losses.iter().filter_map(|loss| loss.warning.clone()).collect();
             // A topic whose restore has finished needs no further acceptance.
             let is_finished = begun.is_some_and(|it| it.partitions.iter().all(|it| it.restoring.is_none()));
@@ -289,7 +284,7 @@ impl Archive {
             }
         }
         if at_ms.is_none() && !image.shares_id_with(&cluster) {
-            report.warnings.extend(self.successor_warning(&cluster).await.map_err(|e| lost(&e))?);
+            report.warnings.extend(self.successor_warning(&cluster).await?);
         }
         Ok(report)
     }
@@ -320,7 +315,7 @@ impl Archive {
     /// The cluster from whose archive is restored.
     async fn cluster_of(&self, store: &Store, request: &RestoreRequest) -> Result<String, ServiceError> {
         let own = self.context.metadata.image().timeline().unwrap_or_default().to_owned();
-        let all = timelines::restorable(store, Some(&own)).await.map_err(|e| lost(&e))?;
+        let all = timelines::restorable(store, Some(&own)).await?;
         let others: Vec<&str> = all.iter().map(String::as_str).filter(|id| **id != *own).collect();
         match (&request.cluster, &request.topic, &*others) {
             (Some(named), ..) if all.contains(named) => Ok(named.clone()),
@@ -333,9 +328,7 @@ impl Archive {
                 let known: Vec<&str> = all.iter().map(String::as_str).collect();
                 Err(unknown(UnknownCluster, detail, nearest(named, &known), "chronikctl backup list"))
             }
-            (None, Some(_), _) => {
-                self.check_claims(store, &own).await.map(|_| own.clone()).map_err(|e| lost(&e))
-            }
+            (None, Some(_), _) => Ok(self.check_claims(store, &own).await.map(|_| own.clone())?),
             (None, None, [only]) => Ok((*only).to_owned()),
             (None, None, []) => {
                 let hint = "to restore one of this cluster's own topics, specify the topic";
@@ -436,11 +429,6 @@ fn not_empty(topic: &str) -> ServiceError {
     conflict(NotEmpty, detail, "bootstrap a new cluster as the standby, or delete this cluster's topics")
 }
 
-pub(super) fn no_archive() -> ServiceError {
-    let hint = "set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes: see backup.md in the guide";
-    conflict(NoArchive, "no object store is configured", hint)
-}
-
 /// Names the tails that a search could not read. No gap reveals the loss of a partition's last records.
 pub(super) fn corruption_warning(search: &Search) -> Option<String> {
     listed(search.corrupt_tails().iter().cloned()).map(|names| {
@@ -449,12 +437,4 @@ pub(super) fn corruption_warning(search: &Search) -> Option<String> {
              see \"Repair the archive\" in backup.md"
         )
     })
-}
-
-pub(super) fn lost(error: &StoreError) -> ServiceError {
-    let hint = match error {
-        StoreError::Corrupt(_) => r#"see "Repair the archive" in backup.md"#,
-        _ => "see chronikctl backup status, and the settings under object_store",
-    };
-    unavailable(ArchiveUnavailable, error.to_string(), hint)
 }

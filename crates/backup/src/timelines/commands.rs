@@ -7,7 +7,6 @@ use chronik_admin_types::v1::{ChangedTimeline, CopyRole, TimelineRequest};
 use chronik_util::nearest;
 
 use crate::Archive;
-use crate::restore::lost;
 use chronik_archive::Store;
 use chronik_archive::gc::expired::store_time_ms;
 use chronik_archive::timelines::{self, IN_USE_MS};
@@ -23,9 +22,9 @@ impl Archive {
         let current = image.timeline().unwrap_or_default();
         // The command may arrive before this node's first round.
         let checked = self.check_claims(&store, current).await;
-        let (is_confirmed, fork) = (self.check_location().await.map_err(|e| lost(&e))?, self.fork());
+        let (is_confirmed, fork) = (self.check_location().await?, self.fork());
         if fork.is_none() {
-            checked.map_err(|e| lost(&e))?;
+            checked?;
         }
         let role = match (fork, request.role) {
             (None, Some(CopyRole::Moved)) if is_confirmed && owner_of(current) != cluster_id_of(current) => {
@@ -55,7 +54,7 @@ impl Archive {
                 if !request.dry_run {
                     self.writer.location.confirm();
                     // The first claim records the location, and the other nodes take over the decision from this one.
-                    self.own_store().await.map_err(|e| lost(&e))?;
+                    self.own_store().await?;
                 }
                 return Ok(ChangedTimeline::new(current, true));
             }
@@ -67,7 +66,7 @@ impl Archive {
         let diverge = TimelineChange::Diverge(fork.unwrap_or(Fork::SuspectedClone));
         self.decide(current, diverge, request.dry_run).await?;
         let begun = self.begin_timeline(current, role == CopyRole::Clone, request.dry_run);
-        let planned = begun.await.map_err(|e| lost(&e))?;
+        let planned = begun.await?;
         let after = self.context.current_image().await?;
         Ok(ChangedTimeline::new(after.timeline().filter(|_| !request.dry_run).unwrap_or(&planned), true))
     }
@@ -81,7 +80,7 @@ impl Archive {
         request: TimelineRequest,
     ) -> Result<ChangedTimeline, ServiceError> {
         let (store, image) = (self.store_for_operators().await?, self.context.current_image().await?);
-        let all = timelines::restorable(&store, image.timeline()).await.map_err(|e| lost(&e))?;
+        let all = timelines::restorable(&store, image.timeline()).await?;
         let all: Vec<&str> = all.iter().map(String::as_str).collect();
         if !all.contains(&name) {
             let detail = format!("timeline '{}' is not in the archive", shortened(name));
@@ -102,7 +101,7 @@ impl Archive {
             );
             return Err(conflict(ArchiveIncomplete, detail, hint));
         }
-        let store = self.own_store().await.map_err(|e| lost(&e))?;
+        let store = self.own_store().await?;
         let last_write_ms = self.check_unused(&store, current, name).await?;
         let earlier = image.timelines().earlier().iter().find(|one| one.name == name);
         let is_new = earlier.and_then(|one| one.ended_ms) < Some(last_write_ms);
@@ -115,8 +114,8 @@ impl Archive {
 
     /// Fails if a cluster has recently written to the timeline `name`. Returns the time of its last write.
     async fn check_unused(&self, store: &Store, current: &str, name: &str) -> Result<i64, ServiceError> {
-        let store_ms = store_time_ms(store, current, (self.context.new_id)()).await.map_err(|e| lost(&e))?;
-        let last_write_ms = timelines::last_write_ms(store, name).await.map_err(|e| lost(&e))?;
+        let store_ms = store_time_ms(store, current, (self.context.new_id)()).await?;
+        let last_write_ms = timelines::last_write_ms(store, name).await?;
         if store_ms < last_write_ms + IN_USE_MS {
             let detail =
                 format!("a cluster has written to timeline {name} in the last {} s", IN_USE_MS / 1000);

@@ -18,7 +18,6 @@ use tokio::time::timeout;
 use tracing::{info, warn};
 
 use crate::Archive;
-use crate::restore::lost;
 use chronik_archive::{StoreError, fences, names};
 use chronik_metadata::SAFEGUARD_LEVEL;
 use chronik_metadata::timelines::{Fence, Fork, TimelineChange};
@@ -102,7 +101,7 @@ impl Archive {
             Err(error) if can_record && !all.is_empty() => {
                 warn!("the lifted fence stays in the store: {error}");
             }
-            Err(error) => return self.store_for_operators().await.and(Err(lost(&error))),
+            Err(error) => return self.store_for_operators().await.and(Err(error.into())),
         }
         let is_fenced = !all.is_empty();
         if is_fenced && !request.dry_run {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode;
+use chronik_archive::StoreError;
 use chronik_util::nearest;
 use kafka_protocol::error::ResponseError;
 
@@ -96,6 +97,16 @@ impl From<ProposalError> for ServiceError {
                 unavailable(ErrorCode::NoLeader, error.to_string(), remedy).with_title("No metadata leader")
             }
         }
+    }
+}
+
+impl From<StoreError> for ServiceError {
+    fn from(error: StoreError) -> Self {
+        let remedy = match error {
+            StoreError::Corrupt(_) => r#"see "Repair the archive" in backup.md"#,
+            _ => "see chronikctl backup status, and the settings under object_store",
+        };
+        unavailable(ErrorCode::ArchiveUnavailable, error.to_string(), remedy)
     }
 }
 
