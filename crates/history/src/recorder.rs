@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use chronik_admin_types::v1::{AuditEntry, Hazards, Object};
+use chronik_admin_types::v1::{AuditEntry, Event, Hazards, Object};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -125,6 +125,11 @@ impl Recorder {
     /// Returns the ids for this node's events.
     pub fn ids(&self) -> Arc<Ids> {
         self.ids.clone()
+    }
+
+    /// Returns an event that happens now, with a new id and no particular kind.
+    pub fn event(&self, object: Object, message: String) -> Event {
+        Event { id: self.ids.next(), at_ms: chronik_util::now_ms(), object, message, ..Event::default() }
     }
 
     /// Returns the present values of an object.

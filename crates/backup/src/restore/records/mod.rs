@@ -29,7 +29,6 @@ use chronik_admin_types::v1::{Event, Object};
 use chronik_archive::gaps::Gap;
 use chronik_archive::search::{ArchivedLog, Copies, Search};
 use chronik_archive::{Store, StoreError};
-use chronik_cluster::now_ms;
 use chronik_history::Entry;
 use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
@@ -370,14 +369,9 @@ impl Archive {
             count(gap.lost.unsigned_abs(), "offset")
         );
         warn!("{message}");
-        self.recorder.record(Entry::Event(Event {
-            id: self.recorder.ids().next(),
-            at_ms: now_ms(),
-            object: Object::Other(name.clone()),
-            message,
-            partitions: [(topic.name.clone(), index.to_string())].into(),
-            ..Event::default()
-        }));
+        let partitions = [(topic.name.clone(), index.to_string())].into();
+        let event = self.recorder.event(Object::Other(name.clone()), message);
+        self.recorder.record(Entry::Event(Event { partitions, ..event }));
     }
 
     /// Lets a partition of a promoted cluster continue with what it has: the archive may be lost.

@@ -138,14 +138,8 @@ async fn record_early_purges(history: Arc<History>, task: Task) {
         let is_leader = || context.metadata.leader() == Some(context.id());
         for Topic { name, .. } in image.displaced_since(&earlier).into_iter().filter(|_| is_leader()) {
             let limit = chronik_limits::DELETED_PARTITIONS.name;
-            recorder.record(Entry::Event(Event {
-                id: recorder.ids().next(),
-                at_ms: now_ms(),
-                kind: EventKind::Other,
-                object: Object::Topic(name.clone()),
-                message: format!("topic {name} can no longer be undeleted: the limit {limit} is reached"),
-                ..Event::default()
-            }));
+            let message = format!("topic {name} can no longer be undeleted: the limit {limit} is reached");
+            recorder.record(Entry::Event(recorder.event(Object::Topic(name.clone()), message)));
         }
         task.succeed();
     }
@@ -157,15 +151,8 @@ async fn record_automation(history: Arc<History>, task: Task) {
     loop {
         task.succeed();
         let (node, message) = context.automation.next_record().await;
-        recorder.record(Entry::Event(Event {
-            id: recorder.ids().next(),
-            at_ms: now_ms(),
-            kind: EventKind::Other,
-            object: Object::Node(node),
-            message,
-            by: Some("auto_repair".to_owned()),
-            ..Event::default()
-        }));
+        let event = recorder.event(Object::Node(node), message);
+        recorder.record(Entry::Event(Event { by: Some("auto_repair".to_owned()), ..event }));
     }
 }
 
@@ -285,15 +272,9 @@ impl History {
             None => return,
         };
         let touched = |(topic, index)| (topic, chronik_admin_types::v1::ranges(&BTreeSet::from([index])));
-        self.recorder.record(Entry::Event(Event {
-            id: self.recorder.ids().next(),
-            at_ms: now_ms(),
-            kind,
-            message: message(&object),
-            object: Object::Other(object),
-            partitions: partition.map(touched).into_iter().collect(),
-            ..Event::default()
-        }));
+        let partitions = partition.map(touched).into_iter().collect();
+        let event = self.recorder.event(Object::Other(object.clone()), message(&object));
+        self.recorder.record(Entry::Event(Event { kind, partitions, ..event }));
     }
 }
 
