@@ -60,6 +60,30 @@ impl ConsumerGroups {
             .await
     }
 
+    /// Queries the leaders of all partitions of `__consumer_offsets`. Returns the items of the groups that each node
+    /// coordinates, and the partitions without a response. `group` returns an item's group.
+    pub(super) async fn query_coordinators<T, R: Request<Reply = (Vec<T>, Vec<GroupId>)>>(
+        &self,
+        timeouts: Timeouts,
+        request: impl Fn(Vec<GroupId>) -> R,
+        group: fn(&T) -> &str,
+    ) -> (Vec<(BrokerId, T)>, Vec<GroupId>) {
+        let topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
+        let partitions =
+            topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
+        let by_partition = |node, (items, led): (Vec<T>, Vec<GroupId>)| {
+            let mut lists: BTreeMap<_, _> = led.into_iter().map(|it| (it, Vec::new())).collect();
+            for item in items {
+                if let Some(list) = self.partition_of(group(&item)).and_then(|it| lists.get_mut(&it)) {
+                    list.push((node, item));
+                }
+            }
+            lists.into_iter().collect()
+        };
+        let (lists, silent) = self.query_leaders(&partitions, timeouts, request, by_partition).await.split();
+        (lists.into_values().flatten().collect(), silent)
+    }
+
     /// Returns the replies of these nodes, and the nodes that have returned none.
     pub(super) async fn query_nodes<R: Request>(
         &self,

@@ -2,7 +2,7 @@
 //!
 //! Must never: invent a lag. What a leader did not report is absent.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 
 use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
@@ -12,7 +12,6 @@ use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_coordinator::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
 use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
-use chronik_raft::GroupId;
 use chronik_status::consumers::{Assessment, Gravity};
 use chronik_util::nearest;
 
@@ -72,33 +71,19 @@ impl ConsumerGroups {
 
     /// What the coordinators know of their groups, and the nodes whose groups may be missing.
     pub async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
-        let find = || self.context.metadata.image().topic(CONSUMER_OFFSETS).cloned();
+        let lacks_topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).is_none();
         // The topic may exist although this node does not know it yet.
-        if find().is_none() && self.context.current_image().await.is_err() {
+        if lacks_topic && self.context.current_image().await.is_err() {
             return (
                 Vec::new(),
                 self.context.members().into_iter().filter(|id| *id != self.context.id()).collect(),
             );
         }
-        let topic = find();
-        let partitions =
-            topic.iter().flat_map(|topic| &topic.partitions).map(|it| (it.group, it.group)).collect();
-        let by_partition = |node, (reports, led): (Vec<GroupReport>, Vec<GroupId>)| {
-            let mut lists: BTreeMap<_, _> =
-                led.into_iter().map(|partition| (partition, Vec::new())).collect();
-            for report in reports {
-                if let Some(list) = self.partition_of(&report.group).and_then(|it| lists.get_mut(&it)) {
-                    list.push((node, report));
-                }
-            }
-            lists.into_iter().collect()
-        };
         // The dashboard lists groups all the time, and must not wait for elections that cannot succeed.
         let timeouts =
             if self.context.metadata.hears_a_majority() { Timeouts::DEFAULT } else { Timeouts::ONCE };
-        let responses = self.query_leaders(&partitions, timeouts, ListIn, by_partition);
-        let (lists, silent) = responses.await.split();
-        (lists.into_values().flatten().collect(), Vec::from_iter(self.context.missing_nodes(&silent)))
+        let (reports, silent) = self.query_coordinators(timeouts, ListIn, |it: &GroupReport| &it.group).await;
+        (reports, Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 
     /// Reports a group's members, lag and assessments, without the topics that are hidden from the caller.
