@@ -89,11 +89,9 @@ pub struct ChecksumRequest {
     /// The replica that is meant.
     replica: Replica,
     entries: Range<u64>,
-    /// The term of the last of them in the leader's log; absent up to 2.5.
-    #[serde(default)]
+    /// The term of the last of them in the leader's log, if it has that entry.
     last_term: Option<u64>,
     /// The records before this offset are being cleaned, by each replica when it has time: their bytes are not compared.
-    #[serde(default)]
     cleaned_below: i64,
     /// The cleaning that the leader has completed, if it is not cleaning now. Version 2.6 computes another checksum for
     /// a field named `clean`.

@@ -76,6 +76,5 @@ pub struct Loss {
     pub(crate) until: i64,
     pub(crate) bytes: u64,
     /// Records that can be undeleted now, and no longer after a deletion by a shorter retention.
-    #[serde(default)]
     pub(crate) forfeited: i64,
 }

@@ -35,7 +35,6 @@ pub struct Log {
     /// The log as the admin API shows it.
     pub(crate) view: ReplicaLog,
     /// The producers with an open transaction in the applied entries, each with the serial of its last marker.
-    #[serde(default)]
     pub(crate) open: Vec<(ProducerEpoch, i64)>,
 }
 

@@ -11,13 +11,12 @@ use tokio::time::Instant;
 use super::Placement;
 use chronik_admin_types::v1::Object;
 use chronik_cluster::calls::{Call, CodecError, Message, Method, PeerError, Raw};
-use chronik_cluster::view::raft_id;
 use chronik_history::{Consequences, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
 use chronik_metadata::{BrokerId, Command, MetadataImage, MoveRequest, Outcome, Partition, brokers_of};
 use chronik_node::base::errors::{call_failure, failure};
 use chronik_node::data::topics::reassignment;
-use chronik_raft::{GroupId, METADATA_GROUP, RaftNodeId};
+use chronik_raft::{GroupId, METADATA_GROUP};
 
 /// How long to wait for a transfer of leadership before it is requested again. The leader that was asked may
 /// have just stepped down, may not know the transfer target as a voter yet, or may have chosen another target
@@ -31,11 +30,11 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Asks the leader of a group to hand it over.
 pub struct HandOver {
     group: GroupId,
-    /// The broker that is to lead. `None`, which earlier versions send, stands for the preferred replica.
-    transferee: Option<BrokerId>,
+    /// The broker that is to lead.
+    transferee: BrokerId,
 }
 
-/// The request is the group's id, followed by the transfer target's id if there is one. The reply is empty.
+/// The request is the group's id, followed by the transfer target's id. The reply is empty.
 impl Call for HandOver {
     const METHOD: Method = Method::HandOver;
     type Reply = ();
@@ -43,17 +42,14 @@ impl Call for HandOver {
 
     fn encode(self) -> Result<Message, CodecError> {
         let mut header = self.group.to_be_bytes().to_vec();
-        header.extend(self.transferee.map(BrokerId::to_be_bytes).into_iter().flatten());
+        header.extend(self.transferee.to_be_bytes());
         Ok(Message { header: header.into(), body: Vec::new() })
     }
 
     fn decode(message: Message) -> Result<Self, CodecError> {
         let unreadable = || CodecError::Invalid("the request has no group or no broker id");
         let (group, transferee) = message.header.split_first_chunk().ok_or_else(unreadable)?;
-        let transferee = match transferee {
-            [] => None,
-            transferee => Some(BrokerId::from_be_bytes(transferee.try_into().map_err(|_| unreadable())?)),
-        };
+        let transferee = BrokerId::from_be_bytes(transferee.try_into().map_err(|_| unreadable())?);
         Ok(Self { group: GroupId::from_be_bytes(*group), transferee })
     }
 }
@@ -131,8 +127,10 @@ impl Placement {
     }
 
     async fn elect_one(&self, group: GroupId, deadline: Instant) -> Result<(), Failure> {
-        let preferred = self.preferred_replica(group).ok_or(ResponseError::UnknownTopicOrPartition)?;
-        self.make_leader(group, preferred.broker(), deadline).await
+        let preferred =
+            self.context.metadata.image().partition(group).and_then(|(.., it)| it.replicas.first().copied());
+        self.make_leader(group, preferred.ok_or(ResponseError::UnknownTopicOrPartition)?.broker, deadline)
+            .await
     }
 
     /// Makes the broker `transferee` lead the group, whichever node leads now, and waits until this node sees
@@ -149,7 +147,7 @@ impl Placement {
             let result = match self.context.leadership(group) {
                 Some(now) if now.leader != transferee && now.isr.contains(&transferee) => {
                     // The leader may not know yet which replica the metadata prefers.
-                    let call = HandOver { group, transferee: Some(transferee) };
+                    let call = HandOver { group, transferee };
                     self.context
                         .caller
                         .call_node(now.leader, call, HAND_OVER_TIMEOUT)
@@ -171,7 +169,7 @@ impl Placement {
 
     /// Checks that a leader has not failed unnoticed. A transfer to itself changes nothing.
     pub(super) async fn confirm_leader(&self, group: GroupId, leader: BrokerId) -> Result<(), Failure> {
-        let call = HandOver { group, transferee: Some(leader) };
+        let call = HandOver { group, transferee: leader };
         self.context.caller.call_node(leader, call, RESPONSE_TIMEOUT).await.map_err(call_failure)
     }
 
@@ -184,16 +182,11 @@ impl Placement {
         unresponsive.into_iter().flatten().collect()
     }
 
-    fn preferred_replica(&self, group: GroupId) -> Option<RaftNodeId> {
-        let image = self.context.metadata.image();
-        image.partition(group).and_then(|(_, _, p)| p.replicas.first()).copied().map(raft_id)
-    }
-
     /// Hands a group that this node leads to its replica on the requested broker.
     pub async fn hand_over_here(self: Arc<Self>, call: HandOver) -> Result<(), PeerError> {
-        let broker = call.transferee.or_else(|| self.preferred_replica(call.group).map(RaftNodeId::broker));
         if let Some(group) = self.context.groups.get(call.group)
-            && let Some(transferee) = group.voters().into_iter().find(|voter| Some(voter.broker()) == broker)
+            && let Some(transferee) =
+                group.voters().into_iter().find(|voter| voter.broker() == call.transferee)
             && transferee != group.me()
         {
             group.hand_over(&[transferee]).await;

@@ -62,7 +62,7 @@ json_call!(Method::Past, HealthHistoryRequest => NodeHistory);
 pub struct NodeHistory {
     #[serde(flatten)]
     hour: NodePast,
-    day: Option<NodePast>,
+    day: NodePast,
 }
 
 /// Judges the cluster whenever it may have changed.
@@ -121,7 +121,7 @@ impl StatusService {
         let (mut hours, mut days) = (Vec::new(), Vec::new());
         for (node_id, NodeHistory { hour, day }) in received {
             hours.push(NodePast { node_id, ..hour });
-            days.extend(day.map(|day| NodePast { node_id, ..day }));
+            days.push(NodePast { node_id, ..day });
         }
         DashboardHistory::new(hours, days, self.past.since.lock().verdicts(), chronik_cluster::now_ms())
     }
@@ -132,6 +132,6 @@ impl StatusService {
         HealthHistoryRequest: HealthHistoryRequest,
     ) -> Ready<Result<NodeHistory, PeerError>> {
         let (samples, id) = (self.past.hour.lock(), self.context.id());
-        ready(Ok(NodeHistory { hour: samples.report(id), day: Some(samples.report_day(id)) }))
+        ready(Ok(NodeHistory { hour: samples.report(id), day: samples.report_day(id) }))
     }
 }

@@ -56,7 +56,6 @@ pub struct Unread {
     pub offset: i64,
     /// How many transaction markers and compacted offsets come before the first unread record. Many consumers commit the
     /// offset of a marker when they have read everything.
-    #[serde(default)]
     pub(crate) markers: i64,
     /// The timestamp of the first unread record that still exists.
     pub written_ms: Option<i64>,

@@ -65,12 +65,11 @@ pub(super) enum Action {
         filter: DiscardFilter,
         dry_run: bool,
     },
-    /// Needs feature level 18.
     RedeliverOffsets {
         request: OffsetRedelivery,
         dry_run: bool,
     },
-    /// Report the first offset that a member could acquire. Needs feature level 18.
+    /// Report the first offset that a member could acquire.
     FirstAvailable,
     Pause(bool),
     Skip {
@@ -109,7 +108,6 @@ pub enum ShareReply {
         /// The number of selected records that stay discarded because too many others wait for redelivery.
         deferred: u64,
         /// The number of records that are displaced from the list, and that the filter may select.
-        #[serde(default)]
         unlisted: u64,
     },
     /// The outcomes of a redelivery by offset.
@@ -128,19 +126,14 @@ pub struct ShareStatus {
     /// `None` before the group's first fetch.
     pub(super) start_offset: Option<i64>,
     /// Where the first fetch would begin, if that is before the end of the log.
-    #[serde(default)]
     pub(super) auto_offset: Option<i64>,
-    #[serde(default)]
     pub(super) window_start: Option<i64>,
     /// The records that wait for a retry.
-    #[serde(default)]
     pub(super) delayed: u64,
     pub(super) lag: Option<i64>,
     /// The unfinished offsets that `lag` omits because they have no record.
-    #[serde(default)]
     pub(super) gaps: i64,
     /// The finished records after the start offset.
-    #[serde(default)]
     pub(super) finished: u64,
     /// The start offset has not moved since this time.
     pub(super) since_ms: Option<i64>,
