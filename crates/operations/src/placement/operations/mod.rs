@@ -123,11 +123,7 @@ impl Placement {
         policy::check_removal(&image, node)?;
         let reports = self.reports(&image).await;
         let (after, started) = Self::simulate(&image, &kind, dry_run)?;
-        let plan = if force {
-            self.plan(&after, Goal::Repair, None, &reports)
-        } else {
-            self.plan(&after, Goal::RemoveNode(node), None, &reports)
-        };
+        let plan = self.plan(&after, &kind, &reports);
         self.check_quorum(&after, node, &plan)?;
         self.begin(&image, started, kind, plan, dry_run, &reports).await
     }
@@ -158,7 +154,7 @@ impl Placement {
         let image = self.context.metadata.image();
         let reports = self.reports(&image).await;
         let (after, started) = Self::simulate(&image, &kind, dry_run)?;
-        let plan = self.plan(&after, Goal::Rebalance { leaders_only }, Some(&kind), &reports);
+        let plan = self.plan(&after, &kind, &reports);
         self.classify(&image, &kind, consequences);
         self.begin(&image, started, kind, plan, dry_run, &reports).await
     }
@@ -351,13 +347,15 @@ impl Placement {
         Ok(())
     }
 
-    fn plan(
-        &self,
-        image: &MetadataImage,
-        goal: Goal,
-        rebalance: Option<&OperationKind>,
-        reports: &Reports,
-    ) -> Plan {
+    /// The moves that an operation has yet to begin.
+    fn plan(&self, image: &MetadataImage, kind: &OperationKind, reports: &Reports) -> Plan {
+        let (goal, rebalance) = match *kind {
+            OperationKind::RemoveNode { force: true, .. } => (Goal::Repair, None),
+            OperationKind::RemoveNode { node, .. } => (Goal::RemoveNode(node), None),
+            OperationKind::Rebalance { leaders_only, .. } => (Goal::Rebalance { leaders_only }, Some(kind)),
+            // Its only move is in progress from the start.
+            OperationKind::MoveReplicas { .. } => return Plan::default(),
+        };
         view::plan(image, view::condition(&self.context.liveness), goal, rebalance, reports)
     }
 }

@@ -15,7 +15,7 @@ use chronik_metadata::{
     brokers_of,
 };
 use chronik_node::base::errors::{ServiceError, unknown};
-use chronik_planner::{Goal, Plan};
+use chronik_planner::Plan;
 
 /// The most moves that are shown of a plan.
 const MOVES_SHOWN: usize = 1000;
@@ -58,22 +58,8 @@ impl Placement {
         Some(Progress { percent, partitions_total, partitions_done, bytes_total, bytes_done })
     }
 
-    /// The moves that a running operation has yet to begin.
     fn plan_of(&self, image: &MetadataImage, operation: &Operation, reports: &Reports) -> Plan {
-        if !operation.is_running() {
-            return Plan::default();
-        }
-        match &operation.kind {
-            OperationKind::RemoveNode { force: true, .. } => self.plan(image, Goal::Repair, None, reports),
-            OperationKind::RemoveNode { node, .. } => {
-                self.plan(image, Goal::RemoveNode(*node), None, reports)
-            }
-            kind @ OperationKind::Rebalance { leaders_only, .. } => {
-                self.plan(image, Goal::Rebalance { leaders_only: *leaders_only }, Some(kind), reports)
-            }
-            // Its only move is in progress from the start.
-            OperationKind::MoveReplicas { .. } => Plan::default(),
-        }
+        if operation.is_running() { self.plan(image, &operation.kind, reports) } else { Plan::default() }
     }
 
     pub(crate) fn dry_view(
