@@ -122,7 +122,7 @@ impl From<OperationResult> for OperationState {
 }
 
 /// How far an operation had come when it was cancelled.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     /// What was done of what there was to do, in percent.
     pub percent: u8,

@@ -1,51 +1,40 @@
 //! The progress of an operation, as this node reports it. It never falls, even if more work is found later.
 
 use chronik_admin_types::OperationView;
+use chronik_metadata::Progress;
 use tokio::time::Instant;
 
 /// The highest progress that was reported of one operation.
 #[derive(Debug)]
 pub(crate) struct HighestProgress {
     since: Instant,
-    partitions_total: u64,
-    partitions_done: u64,
-    bytes_total: u64,
-    bytes_done: u64,
-    percent: u64,
+    highest: Progress,
 }
 
 impl Default for HighestProgress {
     fn default() -> Self {
-        Self {
-            since: Instant::now(),
-            partitions_total: 0,
-            partitions_done: 0,
-            bytes_total: 0,
-            bytes_done: 0,
-            percent: 0,
-        }
+        Self { since: Instant::now(), highest: Progress::default() }
     }
 }
 
 impl HighestProgress {
     /// Notes how many partitions and bytes are left. `total` is the number of partitions at the start.
     pub(crate) fn progress(&mut self, partitions_left: u64, total: u64, bytes_left: u64) {
-        self.partitions_total = self.partitions_total.max(total).max(partitions_left + self.partitions_done);
-        self.partitions_done = self.partitions_done.max(self.partitions_total - partitions_left);
-        self.bytes_total = self.bytes_total.max(bytes_left + self.bytes_done);
-        self.bytes_done = self.bytes_done.max(self.bytes_total - bytes_left);
+        let known = &mut self.highest;
+        known.partitions_total =
+            known.partitions_total.max(total).max(partitions_left + known.partitions_done);
+        known.partitions_done = known.partitions_done.max(known.partitions_total - partitions_left);
+        known.bytes_total = known.bytes_total.max(bytes_left + known.bytes_done);
+        known.bytes_done = known.bytes_done.max(known.bytes_total - bytes_left);
         let (done, total) = self.share();
         let percent = done.saturating_mul(100).checked_div(total).unwrap_or(0).min(99);
-        self.percent = self.percent.max(percent);
+        self.highest.percent = self.highest.percent.max(percent as u8);
     }
 
     /// What is done, and the total: in bytes if there are any to copy, otherwise in partitions.
     fn share(&self) -> (u64, u64) {
-        if self.bytes_total > 0 {
-            (self.bytes_done, self.bytes_total)
-        } else {
-            (self.partitions_done, self.partitions_total)
-        }
+        let Progress { partitions_total, partitions_done, bytes_total, bytes_done, .. } = self.highest;
+        if bytes_total > 0 { (bytes_done, bytes_total) } else { (partitions_done, partitions_total) }
     }
 
     /// Returns the view with the highest progress filled in.
@@ -55,16 +44,14 @@ impl HighestProgress {
         let left = total.saturating_sub(done);
         let eta =
             elapsed.saturating_mul(left).checked_div(done).filter(|_| left > 0).map(|ms| ms.div_ceil(1000));
-        OperationView {
-            percent: self.percent as u8,
-            partitions_total: self.partitions_total,
-            partitions_done: self.partitions_done,
-            bytes_total: self.bytes_total,
-            bytes_done: self.bytes_done,
-            eta_seconds: eta,
-            ..view
-        }
+        OperationView { eta_seconds: eta, ..with_progress(view, self.highest) }
     }
+}
+
+/// Returns the view with this progress filled in.
+pub(super) fn with_progress(view: OperationView, progress: Progress) -> OperationView {
+    let Progress { percent, partitions_total, partitions_done, bytes_total, bytes_done } = progress;
+    OperationView { percent, partitions_total, partitions_done, bytes_total, bytes_done, ..view }
 }
 
 #[cfg(test)]
@@ -76,8 +63,9 @@ mod tests {
         let mut progress = HighestProgress::default();
         progress.progress(10, 10, 1000);
         progress.progress(5, 10, 400);
-        assert_eq!((progress.partitions_done, progress.bytes_done), (5, 600));
+        assert_eq!((progress.highest.partitions_done, progress.highest.bytes_done), (5, 600));
         progress.progress(8, 10, 900);
+        let progress = progress.highest;
         assert_eq!((progress.partitions_done, progress.partitions_total), (5, 13));
         assert_eq!((progress.bytes_done, progress.bytes_total), (600, 1500));
         assert_eq!(progress.percent, 60);

@@ -150,15 +150,7 @@ impl Placement {
     /// Adds the progress that a finished operation had made, according to the metadata or else to what this node has reported.
     fn with_progress(&self, operation: &Operation, view: OperationView) -> OperationView {
         if let Some(progress) = operation.progress {
-            let Progress { percent, partitions_total, partitions_done, bytes_total, bytes_done } = progress;
-            return OperationView {
-                percent,
-                partitions_total,
-                partitions_done,
-                bytes_total,
-                bytes_done,
-                ..view
-            };
+            return super::progress::with_progress(view, progress);
         }
         match self.progress.lock().get(&operation.id) {
             Some(tracked) => tracked.complete(view),
