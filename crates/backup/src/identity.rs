@@ -165,8 +165,7 @@ impl Archive {
         }
         let mut tiered = image.topics().filter(|topic| is_tiered(topic)).flat_map(|topic| &topic.partitions);
         tiered.try_fold(false, |found, partition| {
-            let live =
-                self.context.partitions.get(partition.group).filter(|live| live.ready_term().is_some())?;
+            let live = self.context.partitions.ready_leader(partition.group)?;
             Some(found || live.local_log_start_offset() > live.bounds().0)
         })
     }

@@ -188,10 +188,6 @@ impl Archive {
         }
     }
 
-    fn leads_metadata(&self) -> bool {
-        self.context.metadata.leader() == Some(self.context.id())
-    }
-
     /// Records the outcome of a pass that uploads. Its errors are part of the finding about the archive.
     fn record_upload(&self, task: &Task, name: &'static str, result: Result<(), ArchiveError>) {
         task.record_reported(result.as_ref().copied());
@@ -221,9 +217,8 @@ impl Archive {
 
     /// Whether the log start of a partition follows that of another cluster, so that retention must not move it.
     pub fn follows_log_start(&self, group: GroupId) -> bool {
-        let image = self.context.metadata.image();
-        let restoring = image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref());
-        restoring.is_some_and(|from| from.follows) && !self.expiring_here.lock().contains(&group)
+        self.context.metadata.image().restoring(group).is_some_and(|from| from.follows)
+            && !self.expiring_here.lock().contains(&group)
     }
 
     /// Returns the offset below which retention or compaction may remove records: `wanted`, or less if not
@@ -235,7 +230,7 @@ impl Archive {
         }
         let image = self.context.metadata.image();
         // What comes from an archive is there already.
-        if image.partition(group).is_some_and(|(_, _, partition)| partition.restoring.is_some()) {
+        if image.restoring(group).is_some() {
             return wanted;
         }
         // A clone needs no backup until the operator requests one.

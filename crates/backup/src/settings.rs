@@ -39,7 +39,7 @@ impl Archive {
         cluster: &str,
         last: &mut Option<ArchivedSettings>,
     ) -> Result<(), StoreError> {
-        if !self.leads_metadata() {
+        if !self.context.leads_metadata() {
             *last = None;
             return Ok(());
         }

@@ -8,7 +8,6 @@ use super::timelines::TIMELINES;
 use chronik_archive::progress::UploadProgress;
 use chronik_archive::schedule::millis;
 use chronik_cluster::now_ms;
-use chronik_metadata::Partition;
 use chronik_node::base::metrics::ArchiveMetrics;
 use chronik_raft::GroupId;
 use chronik_status::ArchiveReport;
@@ -112,8 +111,7 @@ impl Archive {
         let oldest = self.worklist.due_for_leader().into_iter().filter_map(|partition| {
             partition.ready_term()?;
             // What comes from an archive need not be in another one yet.
-            let is_copy = |(_, _, partition): (_, _, &Partition)| partition.restoring.is_some();
-            if image.partition(partition.id()).is_some_and(is_copy) {
+            if image.restoring(partition.id()).is_some() {
                 return None;
             }
             let progress = uploads.get(&partition.id());

@@ -43,7 +43,7 @@ const MAX_LISTED: usize = 1_000;
 pub(super) async fn run(links: Arc<Links>, id: Uuid, task: Task) {
     loop {
         let link = links.context.metadata.image().link(&id).cloned();
-        let Some(link) = link.filter(|_| links.context.metadata.leader() == Some(links.context.id())) else {
+        let Some(link) = link.filter(|_| links.context.leads_metadata()) else {
             links.rounds.lock().remove(&id);
             task.succeed();
             sleep(LEADER_CHECK).await;

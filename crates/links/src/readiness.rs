@@ -25,7 +25,7 @@ pub(super) async fn run(links: Arc<Links>, link: Uuid, task: Task) {
         let (image, began) = (links.context.metadata.image(), Instant::now());
         let topics: Vec<_> =
             image.copied_by(link).map(|(topic, linked)| (topic.clone(), linked.source_id)).collect();
-        if topics.is_empty() || links.context.metadata.leader() != Some(links.context.id()) {
+        if topics.is_empty() || !links.context.leads_metadata() {
             links.readiness.lock().remove(&link);
             continue;
         }
@@ -43,7 +43,7 @@ pub(super) async fn run(links: Arc<Links>, link: Uuid, task: Task) {
 impl Links {
     /// The result of the last check, if this node is the metadata leader.
     pub(super) fn last_readiness(&self, link: Uuid) -> Option<LinkReadiness> {
-        let leads = self.context.metadata.leader() == Some(self.context.id());
+        let leads = self.context.leads_metadata();
         let (readiness, checked) = self.readiness.lock().get(&link).filter(|_| leads)?.clone();
         Some(LinkReadiness { age_ms: checked.elapsed().as_millis() as u64, ..readiness })
     }

@@ -75,7 +75,7 @@ impl Links {
     }
 
     fn last_round(&self, link: Uuid) -> Option<(Round, bool)> {
-        let leads = self.context.metadata.leader() == Some(self.context.id());
+        let leads = self.context.leads_metadata();
         let is_paused = self.context.metadata.image().link(&link)?.is_paused;
         let (mut round, has_failed_twice) = self.rounds.lock().get(&link).filter(|_| leads)?.clone();
         round.errors.retain(|_| !is_paused);

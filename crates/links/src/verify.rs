@@ -177,8 +177,7 @@ impl Links {
 
     async fn begin_run(&self, group: GroupId) -> Result<Run, PeerError> {
         let image = self.context.metadata.image();
-        let partition =
-            self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some());
+        let partition = self.context.partitions.ready_leader(group);
         let ((topic, index, _), partition) =
             image.partition(group).zip(partition).ok_or(PeerError::NotLeader)?;
         let (link, source_id, ends) = origin(&image, topic).ok_or("its link was deleted")?;

@@ -50,12 +50,8 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
 
 impl Maintenance {
     async fn expire_producers(&self, group: GroupId, offset: i64) {
-        let image = self.context.metadata.image();
-        let is_writable = image.partition(group).is_some_and(|(.., found)| found.restoring.is_none())
-            && !image.is_linked(group);
-        if let Some(partition) = self.context.partitions.get(group)
-            && is_writable
-            && partition.ready_term().is_some()
+        if self.context.metadata.image().is_written_here(group)
+            && let Some(partition) = self.context.partitions.ready_leader(group)
         {
             drop(timeout(PROPOSAL_TIMEOUT, partition.expire_producers(offset)).await);
         }

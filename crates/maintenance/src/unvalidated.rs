@@ -23,12 +23,9 @@ impl Maintenance {
         if partition.has_validation_mark() || partition.ready_term().is_none() {
             return;
         }
-        let image = self.context.metadata.image();
-        let is_restoring =
-            image.partition(partition.id()).is_none_or(|(.., found)| found.restoring.is_some());
         let is_active =
             partition.bounds().1 > 0 && partition.group().is_some_and(|group| !group.is_quiesced());
-        if is_active && !is_restoring && !image.is_linked(partition.id()) {
+        if is_active && self.context.metadata.image().is_written_here(partition.id()) {
             // After a failure, the next round tries again.
             drop(timeout(MARK_TIMEOUT, partition.propose_validation_mark()).await);
         }

@@ -461,8 +461,19 @@ impl MetadataImage {
             .map(|p| p.group)
     }
 
-    fn partitions(&self) -> impl Iterator<Item = &Partition> {
+    /// The partitions of all topics.
+    pub fn partitions(&self) -> impl Iterator<Item = &Partition> {
         self.topics().flat_map(|topic| &topic.partitions)
+    }
+
+    /// The records that the group's partition has yet to get from an archive.
+    pub fn restoring(&self, group: GroupId) -> Option<&crate::Restoring> {
+        self.partition(group)?.2.restoring.as_ref()
+    }
+
+    /// Whether the group's partition exists, and gets its records neither from an archive nor from a link.
+    pub fn is_written_here(&self, group: GroupId) -> bool {
+        self.partition(group).is_some_and(|(.., it)| it.restoring.is_none()) && !self.is_linked(group)
     }
 
     /// Returns the load of a broker. A moving partition counts for each broker that holds or will hold a replica, and

@@ -75,7 +75,7 @@ impl Archive {
         };
         let counts = futures::stream::iter(self.with_progress()).map(clean).buffer_unordered(AT_ONCE);
         let mut count = counts.try_fold(0, async |sum, count| Ok(sum + count)).await?;
-        if self.leads_metadata() {
+        if self.context.leads_metadata() {
             count += clean_topics(&store, cluster, &self.context.metadata.image(), until_ms).await?;
             self.delete_abandoned(&store, now_ms, until_ms).await?;
         }

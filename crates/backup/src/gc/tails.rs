@@ -13,7 +13,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
     let mut pause = archive.schedule.sweeps;
     loop {
         tokio::time::sleep(pause).await;
-        let leads = archive.leads_metadata() && archive.pause_cause().is_none();
+        let leads = archive.context.leads_metadata() && archive.pause_cause().is_none();
         let result = if leads { task.long_pass(archive.sweep(expiry_ms())).await } else { Ok(0) };
         let result = result.map(|tails| debug!(tails, "deleted shared objects (tail/) from the archive"));
         // A new leader, and one that has failed, does not wait for a whole interval.

@@ -47,12 +47,8 @@ impl Stops {
     /// The gaps of the partitions that this node still leads and that have not advanced.
     pub(crate) fn report(&self, context: &Context) -> Vec<GapReport> {
         let mut all = self.0.lock();
-        all.retain(|group, (gap, _)| {
-            context
-                .partitions
-                .get(*group)
-                .is_some_and(|it| it.ready_term().is_some() && it.bounds().1 == gap.end)
-        });
+        let end = |group| context.partitions.ready_leader(group).map(|it| it.bounds().1);
+        all.retain(|group, (gap, _)| end(*group) == Some(gap.end));
         all.values().map(|(gap, _)| gap.clone()).collect()
     }
 }

@@ -311,8 +311,7 @@ impl Archive {
 
 /// The partitions that follow another cluster, or still get its last records.
 fn followers(image: &MetadataImage) -> impl Iterator<Item = (GroupId, &Restoring)> {
-    let all =
-        image.restores().filter_map(|group| Some((group, image.partition(group)?.2.restoring.as_ref()?)));
+    let all = image.restores().filter_map(|group| Some((group, image.restoring(group)?)));
     all.filter(|(_, from)| from.follows)
 }
 
@@ -348,6 +347,5 @@ fn archive_lost(error: &StoreError) -> ServiceError {
 }
 
 fn still_restored(image: &MetadataImage) -> u64 {
-    let partitions = image.topics().flat_map(|topic| &topic.partitions);
-    partitions.filter(|partition| partition.restoring.is_some()).count() as u64
+    image.partitions().filter(|partition| partition.restoring.is_some()).count() as u64
 }

@@ -36,7 +36,7 @@ pub(crate) async fn run(archive: Arc<Archive>, task: Task) {
         task.record_reported(archive.standby_errors.lock().get(TOPICS).map_or(Ok(()), Err));
         tick.tick().await;
         let image = archive.context.metadata.image();
-        let leads = archive.context.metadata.leader() == Some(archive.context.id());
+        let leads = archive.context.leads_metadata();
         let Some(cluster) = image.actively_following().filter(|cluster| leads && archive.may_copy(cluster))
         else {
             (seen, compared) = (None, None);

@@ -113,7 +113,7 @@ impl Archive {
     pub(crate) fn is_heartbeat_due(&self) -> bool {
         let has_unrecorded_fence = !self.refresh_fences().1.is_empty();
         has_unrecorded_fence
-            || self.leads_metadata()
+            || self.context.leads_metadata()
                 && self.writer_state().last.is_some_and(|(_, at)| at.elapsed() >= HEARTBEAT_INTERVAL)
     }
 

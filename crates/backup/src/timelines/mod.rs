@@ -113,7 +113,7 @@ impl Archive {
         };
         if image.timelines().fork().is_none() && self.fork().is_some() {
             self.change_timelines(current, TimelineChange::Diverge(fork)).await?;
-        } else if !fork.awaits_operator() && self.check_location().await? && self.leads_metadata() {
+        } else if !fork.awaits_operator() && self.check_location().await? && self.context.leads_metadata() {
             self.begin_timeline(current, false, false).await?;
         }
         Ok(())
@@ -168,7 +168,7 @@ impl Archive {
         let image = self.context.metadata.image();
         let led = |(topic, index): PartitionKey| {
             let group = image.topic_by_id(&topic)?.partitions.get(index as usize)?.group;
-            self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some())
+            self.context.partitions.ready_leader(group)
         };
         let mut due: Vec<_> = image
             .timelines()
@@ -228,7 +228,7 @@ impl Archive {
         until_ms: i64,
     ) -> Result<(), StoreError> {
         let image = self.context.metadata.image();
-        let restored_from = |group| Some(&image.partition(group)?.2.restoring.as_ref()?.cluster);
+        let restored_from = |group| Some(&image.restoring(group)?.cluster);
         for earlier in image.abandoned_timelines() {
             let is_needed = earlier.at_ms > until_ms
                 || image.inherits_from(earlier)
@@ -251,7 +251,7 @@ impl Archive {
     /// A standby cannot follow its primary into a new timeline, because it may have records from after the fork.
     async fn check_followed_timeline(&self) {
         let image = self.context.metadata.image();
-        let warning = match image.following().filter(|_| self.leads_metadata()) {
+        let warning = match image.following().filter(|_| self.context.leads_metadata()) {
             Some(followed) => self.successor_warning(followed).await,
             None => Ok(None),
         };

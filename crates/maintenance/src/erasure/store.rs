@@ -30,7 +30,7 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
         let by_all = confirmed_by(&|_| true);
         let by_live_nodes = confirmed_by(&|broker| context.liveness.is_alive(broker));
         let is_due = !by_all.is_empty() || !by_live_nodes.is_subset(&erased);
-        if is_due && context.metadata.leader() == Some(context.id()) {
+        if is_due && context.leads_metadata() {
             let result = task.long_pass(archive.erase()).await;
             task.record_reported(result.as_ref().map(drop));
             let Ok(unverified) = result else {

@@ -103,10 +103,8 @@ impl Maintenance {
         let linked = image.linked_topics().flat_map(|(topic, _)| &topic.partitions).map(|it| it.group);
         let due: Vec<_> = linked
             .chain(image.restores())
-            .filter_map(|group| self.context.partitions.get(group))
-            .filter(|it| {
-                it.ready_term().is_some() && self.archived_alone(it) > Some(it.local_log_start_offset())
-            })
+            .filter_map(|group| self.context.partitions.ready_leader(group))
+            .filter(|it| self.archived_alone(it) > Some(it.local_log_start_offset()))
             .collect();
         let free = async |partition: Arc<LivePartition>| self.free_disks(&partition).await;
         for_each(due, AT_ONCE, free).await

@@ -175,6 +175,11 @@ impl Context {
         self.groups.get(group).is_some_and(|group| group.leads().is_some())
     }
 
+    /// Whether this node is the metadata leader.
+    pub fn leads_metadata(&self) -> bool {
+        self.metadata.leader() == Some(self.id())
+    }
+
     /// Returns this node's replica if it can [confirm](LivePartition::confirm_leadership) that it leads.
     pub async fn confirmed_leader(&self, group: GroupId) -> Option<Arc<LivePartition>> {
         let partition = self.partitions.get(group)?;

@@ -28,7 +28,7 @@ impl RecoveredProducers {
     /// be the first of its producer.
     pub(crate) fn record(&self, context: &Context, group: GroupId) {
         if let Some(recovered_ms) = unchecked_since(&context.metadata.image(), group)
-            && let Some(partition) = context.partitions.get(group).filter(|it| it.ready_term().is_some())
+            && let Some(partition) = context.partitions.ready_leader(group)
         {
             let mut all = self.0.lock();
             if all.get(&group).is_none_or(|(ms, _)| *ms != recovered_ms) {

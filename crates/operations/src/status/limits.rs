@@ -23,7 +23,7 @@ impl StatusService {
     }
 
     pub(super) fn limit_reports(&self) -> Vec<LimitReport> {
-        let all = self.limit_usage(self.context.metadata.leader() == Some(self.context.id()));
+        let all = self.limit_usage(self.context.leads_metadata());
         let report = |Usage { limit, used, max, is_reached }| LimitReport {
             name: limit.name.into(),
             used,

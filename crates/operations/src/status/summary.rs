@@ -21,11 +21,7 @@ impl StatusService {
             );
         }
         let image = self.context.metadata.image();
-        let leaderless = image
-            .topics()
-            .flat_map(|t| &t.partitions)
-            .filter(|p| self.context.leadership(p.group).is_none())
-            .count();
+        let leaderless = image.partitions().filter(|p| self.context.leadership(p.group).is_none()).count();
         if leaderless > 0 {
             reason(
                 "leaderless_partitions",

@@ -316,9 +316,7 @@ impl Archive {
             let Some(mut found) = log.read(store, at).await? else { break };
             // An earlier proposal to stop following may only now have been committed.
             let image = self.context.metadata.image();
-            let from =
-                image.partition(partition.id()).and_then(|(_, _, assigned)| assigned.restoring.as_ref());
-            if from.ok_or(RestoreError::Over)?.is_exposed {
+            if image.restoring(partition.id()).ok_or(RestoreError::Over)?.is_exposed {
                 return Err(RestoreError::Exposed);
             }
             self.context.check_disk_space(partition.id()).map_err(RestoreError::DiskSpaceLevel)?;

@@ -65,6 +65,11 @@ impl Partitions {
         self.running.read().get(&group).cloned()
     }
 
+    /// The partition of that group, if this node leads it and has caught up with its own term.
+    pub fn ready_leader(&self, group: GroupId) -> Option<Arc<LivePartition>> {
+        self.get(group).filter(|partition| partition.ready_term().is_some())
+    }
+
     /// All partitions that run on this node.
     pub fn all(&self) -> Vec<Arc<LivePartition>> {
         self.running.read().values().cloned().collect()

@@ -102,7 +102,7 @@ struct Round {
 
 /// Gives each group of a partition one turn. Returns `None` if there is nothing to write.
 async fn round(writer: &Writer, errors: &DeadLetterErrors, id: GroupId) -> Option<Round> {
-    let source = writer.context.partitions.get(id).filter(|partition| partition.ready_term().is_some())?;
+    let source = writer.context.partitions.ready_leader(id)?;
     let mut round = None;
     for (group, _) in source.share_groups() {
         // The cluster that an imported state comes from writes its dead letters, until the group begins here.

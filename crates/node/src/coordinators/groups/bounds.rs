@@ -65,10 +65,8 @@ impl ConsumerGroups {
 
     pub(super) fn bounds_here(&self, groups: &[GroupId]) -> Vec<(GroupId, i64, i64)> {
         let here = groups.iter().filter_map(|group| {
-            let partition = self.context.partitions.get(*group)?;
             // A leader that has not caught up with its own term does not know the high watermark yet.
-            partition.ready_term()?;
-            let (log_start, high_watermark) = partition.bounds();
+            let (log_start, high_watermark) = self.context.partitions.ready_leader(*group)?.bounds();
             Some((*group, log_start, high_watermark))
         });
         here.collect()

@@ -135,8 +135,7 @@ impl ConsumerGroups {
         let deadline = Instant::now() + LOOKING;
         let mut reports = Vec::with_capacity(offsets.len());
         for &(group, offset) in offsets {
-            let Some(partition) = self.context.partitions.get(group).filter(|p| p.ready_term().is_some())
-            else {
+            let Some(partition) = self.context.partitions.ready_leader(group) else {
                 continue;
             };
             let from = offset.max(partition.bounds().0);

@@ -98,11 +98,8 @@ impl Transactions {
     /// The open transactions of a partition, if this node leads it. Those that come from an archive or a link have their coordinators elsewhere.
     fn open_in(&self, group: GroupId) -> Option<Vec<Open>> {
         let image = self.context.metadata.image();
-        let (topic, index, _) = image
-            .partition(group)
-            .filter(|(_, _, assigned)| assigned.restoring.is_none() && !image.is_linked(group))?;
-        let partition =
-            self.context.partitions.get(group).filter(|partition| partition.ready_term().is_some())?;
+        let (topic, index, _) = image.partition(group).filter(|_| image.is_written_here(group))?;
+        let partition = self.context.partitions.ready_leader(group)?;
         let open = |transaction| Open { group, partition: (topic.name.clone(), index), transaction };
         Some(partition.open_transactions().into_iter().map(open).collect())
     }

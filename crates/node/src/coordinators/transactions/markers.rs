@@ -92,16 +92,12 @@ impl Markers {
     pub(super) async fn append(&self, group: GroupId, marker: NewMarker) -> bool {
         let image = self.context.metadata.image();
         let append = async {
-            let (topic, index, assigned) = image.partition(group)?;
+            let (topic, index, _) = image.partition(group)?;
             if rejects_transactions(&image, &topic.id) {
                 return Some(());
             }
             // What comes from an archive has to keep its offsets.
-            let partition = self
-                .context
-                .partitions
-                .get(group)
-                .filter(|_| assigned.restoring.is_none() && !image.is_linked(group))?;
+            let partition = self.context.partitions.get(group).filter(|_| image.is_written_here(group))?;
             if topic.name == CONSUMER_OFFSETS {
                 return self.groups.coordinator.append_marker(index as u32, marker).await.ok();
             }

@@ -135,8 +135,9 @@ async fn record_early_purges(history: Arc<History>, task: Task) {
     task.succeed();
     while changes.changed().await.is_ok() {
         let earlier = std::mem::replace(&mut image, context.metadata.image());
-        let is_leader = || context.metadata.leader() == Some(context.id());
-        for Topic { name, .. } in image.displaced_since(&earlier).into_iter().filter(|_| is_leader()) {
+        for Topic { name, .. } in
+            image.displaced_since(&earlier).into_iter().filter(|_| context.leads_metadata())
+        {
             let limit = chronik_limits::DELETED_PARTITIONS.name;
             let message = format!("topic {name} can no longer be undeleted: the limit {limit} is reached");
             recorder.record(Entry::Event(recorder.event(Object::Topic(name.clone()), message)));
@@ -170,7 +171,7 @@ impl History {
     async fn create_history(&self) {
         let (metadata, wanted) = (&self.context.metadata, self.context.live_config.get().replication_factor);
         let image = metadata.image();
-        if metadata.leader() != Some(self.context.id()) {
+        if !self.context.leads_metadata() {
             return;
         }
         let unavailable = self.context.unavailable();

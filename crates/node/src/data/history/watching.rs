@@ -76,7 +76,7 @@ impl History {
     /// events.
     async fn record_events(&self, events: Vec<Event>, was_in_office: bool, gatherer: &mut Gatherer) -> bool {
         let history = self;
-        if self.context.metadata.leader() != Some(self.context.id()) {
+        if !self.context.leads_metadata() {
             let mut seen = history.seen.lock();
             seen.extend(events);
             if self.is_recorded_by_somebody() {

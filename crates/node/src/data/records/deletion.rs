@@ -81,7 +81,7 @@ impl Records {
             return Err(Failure::new(ResponseError::PolicyViolation, what));
         }
         // The archive determines the log start offset of such a partition.
-        match image.partition(group).and_then(|(_, _, partition)| partition.restoring.as_ref()) {
+        match image.restoring(group) {
             Some(from) if from.follows && image.following().is_some() => {
                 let what = format!(
                     "this cluster is a standby: delete the records of {} in the cluster that it follows",

@@ -169,10 +169,7 @@ impl TopicChanges {
             // There may be thousands of partitions: let other tasks use this thread in between.
             consume_budget().await;
             // A leader that has not caught up with its own term does not know the high watermark yet.
-            let Some(led) = self.context.partitions.get(known.group).filter(|p| p.ready_term().is_some())
-            else {
-                continue;
-            };
+            let Some(led) = self.context.partitions.ready_leader(known.group) else { continue };
             let (log_start, high_watermark) = led.bounds();
             let until = match (&going, &altered) {
                 (Removal::Before(offsets), _) => offsets

@@ -133,8 +133,11 @@ impl Placement {
     }
 
     fn leaderless(&self, image: &MetadataImage) -> Vec<GroupId> {
-        let partitions = image.topics().flat_map(|topic| &topic.partitions);
-        partitions.map(|p| p.group).filter(|group| self.context.leadership(*group).is_none()).collect()
+        image
+            .partitions()
+            .map(|p| p.group)
+            .filter(|group| self.context.leadership(*group).is_none())
+            .collect()
     }
 
     /// Removes the lost nodes, and lets the partitions continue. Ends with an error if one of these nodes has come back

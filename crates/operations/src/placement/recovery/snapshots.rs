@@ -33,7 +33,7 @@ impl Placement {
             changes.mark_unchanged();
             let image = metadata.image();
             let (waiting, mut result) = (waiting(&image), Ok(()));
-            if metadata.leader() == Some(self.context.id()) {
+            if self.context.leads_metadata() {
                 for groups in waiting.chunks(AT_ONCE) {
                     result = result.and(task.long_pass(self.recover_from_snapshots(&image, groups)).await);
                 }

@@ -203,9 +203,7 @@ impl ConsumerGroups {
         deadline: Instant,
     ) -> Option<ShareReply> {
         let partition = match action {
-            Action::Status(_) | Action::FirstAvailable => {
-                self.context.partitions.get(id).filter(|it| it.ready_term().is_some())?
-            }
+            Action::Status(_) | Action::FirstAvailable => self.context.partitions.ready_leader(id)?,
             _ => self.context.confirmed_leader(id).await?,
         };
         let settings = share_settings(&self.context.config, &self.context.metadata.image(), &group);

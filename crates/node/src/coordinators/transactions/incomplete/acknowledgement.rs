@@ -23,8 +23,7 @@ impl Transactions {
         let reported = image.transaction_checks().iter().filter(|it| it.is_reported(now_ms));
         let checks: Vec<_> = reported.filter(|it| until_ms.is_none_or(|ms| it.recovered_ms <= ms)).collect();
         let is_unchecked = image
-            .topics()
-            .flat_map(|topic| &topic.partitions)
+            .partitions()
             .any(|it| image.awaits_snapshot_recovery(it) || image.unchecked_recovery(it, now_ms).is_some());
         if checks.is_empty() && is_unchecked {
             let message = "a recovery is not yet checked for incomplete transactions";

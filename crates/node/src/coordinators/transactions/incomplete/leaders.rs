@@ -122,7 +122,7 @@ impl Transactions {
         let image = self.context.current_image().await.map_err(PeerError::other)?;
         let ready = |group: &GroupId| {
             let (_, _, assigned) = image.partition(*group).filter(|(_, _, it)| it.restoring.is_none())?;
-            let partition = self.context.partitions.get(*group).filter(|it| it.ready_term().is_some())?;
+            let partition = self.context.partitions.ready_leader(*group)?;
             let recovery = image.unchecked_recovery(assigned, now_ms());
             Some((partition, recovery.map(|it| it.reused_from.unwrap_or(it.end_offset))))
         };

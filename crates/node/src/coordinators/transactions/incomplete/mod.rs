@@ -51,9 +51,9 @@ pub(super) async fn run(service: Arc<Transactions>, task: Task) {
         changes.mark_unchanged();
         service.registrar.recovered_producers.forget_checked(&service.context);
         let (image, now_ms) = (metadata.image(), now_ms());
-        let partitions = image.topics().flat_map(|topic| &topic.partitions);
-        let due = partitions.filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
-        match due.filter(|_| metadata.leader() == Some(service.context.id())) {
+        let due =
+            image.partitions().filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
+        match due.filter(|_| service.context.leads_metadata()) {
             Some(recovered_ms) => {
                 task.record_reported(task.long_pass(service.check(&image, recovered_ms)).await);
             }
@@ -121,13 +121,9 @@ impl Transactions {
         let recovery = |group: GroupId| image.unchecked_recovery(image.partition(group)?.2, now_ms);
         // Any partition may have markers whose decisions a coordinator has lost.
         let needs_all = groups_of(image, TRANSACTION_STATE).into_iter().any(|it| recovery(it).is_some());
-        let mut groups = Vec::new();
-        for partition in image.topics().flat_map(|topic| &topic.partitions) {
-            let is_own = partition.restoring.is_none() && !image.is_linked(partition.group);
-            if recovery(partition.group).is_some() || needs_all && is_own {
-                groups.push(partition.group);
-            }
-        }
+        let is_needed =
+            |group: &GroupId| recovery(*group).is_some() || needs_all && image.is_written_here(*group);
+        let groups: Vec<_> = image.partitions().map(|it| it.group).filter(is_needed).collect();
         if groups.iter().any(|group| self.context.leadership(*group).is_none()) {
             bail!("a partition has no leader");
         }
