@@ -136,7 +136,7 @@ impl Archive {
                 return Ok(false);
             }
             metadata.propose(Command::SetArchiveId { id }, TIMEOUT).await.map_err(failed)?;
-            metadata.wait_for(Instant::now() + TIMEOUT, |image| image.archive_id().is_some()).await;
+            self.context.wait_until_applied(TIMEOUT, |image| image.archive_id().is_some()).await;
             // Another node may have proposed first, with a marker that is newer than the listing.
             let Some(recorded) = metadata.image().archive_id().map(ToOwned::to_owned) else {
                 return Ok(false);

@@ -194,7 +194,7 @@ impl Links {
             info!(topics = topics.len(), forced = !blockers.is_empty(), "linked topics are promoted");
             let is_open =
                 |image: &MetadataImage| topics.iter().all(|topic| image.linked(&topic.id).is_none());
-            self.context.metadata.wait_for(Instant::now() + SEALED_WITHIN, is_open).await;
+            self.context.wait_until_applied(SEALED_WITHIN, is_open).await;
             let image = self.context.metadata.image();
             let unsealed = topics.iter().filter(|topic| image.linked(&topic.id).is_some());
             waiting.extend(unsealed.map(|topic| topic.name.clone()));

@@ -156,6 +156,12 @@ impl Context {
         Err(unavailable(NoLeader, message, "see chronikctl health"))
     }
 
+    /// Waits until this node's metadata shows a change, so that the caller's next request sees it. The change is
+    /// made even if that takes longer than `timeout`.
+    pub async fn wait_until_applied(&self, timeout: Duration, is_applied: impl Fn(&MetadataImage) -> bool) {
+        self.metadata.wait_for(Instant::now() + timeout, is_applied).await;
+    }
+
     /// Calls `on_change` now, and after each change of the metadata.
     pub async fn follow_metadata(&self, on_change: impl Fn()) {
         let mut changes = self.metadata.changes();

@@ -14,7 +14,6 @@ use chronik_metadata::{
     Command, MetadataImage, Outcome, THROTTLES, default_names, defaulted_by, describe_defaults,
 };
 use chronik_util::nearest;
-use tokio::time::Instant;
 
 use chronik_history::Consequences;
 use chronik_node::base::context::Context;
@@ -115,9 +114,8 @@ async fn alter_node_settings(
     confirmed: &mut BTreeMap<String, ChangedValue>,
     consequences: &Consequences,
 ) -> Result<(Values, Changes), ServiceError> {
-    let metadata = &context.metadata;
     let has_policy = settings.keys().any(|name| Setting::named(name).is_some());
-    let before = if has_policy { context.current_image().await? } else { metadata.image() };
+    let before = if has_policy { context.current_image().await? } else { context.metadata.image() };
     let values = validate(context, node_id, settings)?;
     let command = Command::AlterNodeSettings { node: node_id, changes: values.clone() };
     let mut after = (*before).clone();
@@ -137,7 +135,7 @@ async fn alter_node_settings(
     };
     if !dry_run {
         let is_applied = |image: &MetadataImage| has_all(image.node_settings().of(node_id), &values);
-        metadata.wait_for(Instant::now() + TIMEOUT, is_applied).await;
+        context.wait_until_applied(TIMEOUT, is_applied).await;
         if has_policy {
             // A confirmation leaves no value to wait for.
             drop(context.current_image().await);
@@ -172,7 +170,7 @@ async fn alter_topic_defaults(
     } else {
         context.propose_tracked(command, TIMEOUT, consequences).await?;
         let is_applied = |image: &MetadataImage| has_all(image.broker_settings().of(broker), &changes);
-        context.metadata.wait_for(Instant::now() + TIMEOUT, is_applied).await;
+        context.wait_until_applied(TIMEOUT, is_applied).await;
     }
     Ok((before.broker_settings().of(broker).clone(), changes))
 }

@@ -5,7 +5,6 @@
 
 use chronik_admin_types::BlockedOn;
 use chronik_admin_types::v1::{DrainAnswer, LeadershipMove, Object};
-use tokio::time::Instant;
 
 use super::Placement;
 use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, brokers_of};
@@ -51,7 +50,7 @@ impl Placement {
             let command = Command::SetDrained { id: node, drained };
             self.context.metadata.propose(command, TIMEOUT).await?;
             let shown = |image: &MetadataImage| image.broker(node).is_none_or(|b| b.drained == drained);
-            self.context.metadata.wait_for(Instant::now() + TIMEOUT, shown).await;
+            self.context.wait_until_applied(TIMEOUT, shown).await;
         }
         Ok(drain_response(node, drained, relief))
     }

@@ -91,7 +91,7 @@ impl Placement {
         let shown = |image: &MetadataImage| {
             target(image).zip(wanted.as_ref()).is_none_or(|(now, wanted)| now == *wanted)
         };
-        self.context.metadata.wait_for(Instant::now() + timeout, shown).await;
+        self.context.wait_until_applied(timeout, shown).await;
         Ok(())
     }
 

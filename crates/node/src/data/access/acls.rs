@@ -13,7 +13,6 @@ use chronik_admin_types::v1::Object;
 use chronik_config::AclConfig;
 use chronik_util::blocking;
 use parking_lot::{Mutex, RwLock};
-use tokio::time::Instant;
 
 use super::Access;
 use crate::base::audit::Audit;
@@ -218,7 +217,7 @@ impl Access {
         consequences: &Consequences,
     ) -> Result<(), ProposalError> {
         self.context.propose_tracked(command, TIMEOUT, consequences).await?;
-        self.context.metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
+        self.context.wait_until_applied(TIMEOUT, is_known).await;
         let access = self.clone();
         let config = self.context.live_config.get();
         blocking::compute(move || access.acls.refresh(&config.acl, || access.context.metadata.image())).await;

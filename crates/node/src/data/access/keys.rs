@@ -18,7 +18,6 @@ use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
 use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
-use tokio::time::Instant;
 use uuid::{Uuid, Version};
 
 use super::{Access, unknown};
@@ -137,7 +136,8 @@ impl Access {
         if dry_run {
             self.context.validate(command)?;
         } else {
-            self.change_keys(command, |image| image.keys().contains_key(&id)).await?;
+            self.context.metadata.propose(command, TIMEOUT).await?;
+            self.context.wait_until_applied(TIMEOUT, |image| image.keys().contains_key(&id)).await;
         }
         Ok(created)
     }
@@ -159,20 +159,10 @@ impl Access {
                 FIRST_KEY => image.admin_key().is_some_and(AdminKey::is_revoked),
                 id => !image.keys().contains_key(id),
             };
-            self.change_keys(Command::RevokeKey { id: id.to_owned() }, is_revoked).await?;
+            self.context.metadata.propose(Command::RevokeKey { id: id.to_owned() }, TIMEOUT).await?;
+            self.context.wait_until_applied(TIMEOUT, is_revoked).await;
         }
         Ok(key)
-    }
-
-    /// Proposes a change of the keys, and waits until this node knows it, so that the next request to this node sees the change.
-    async fn change_keys(
-        &self,
-        command: Command,
-        known: impl Fn(&MetadataImage) -> bool,
-    ) -> Result<(), ServiceError> {
-        self.context.metadata.propose(command, TIMEOUT).await?;
-        self.context.metadata.wait_for(Instant::now() + TIMEOUT, known).await;
-        Ok(())
     }
 }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::{AlterQuotaRequest, DeleteQuotaRequest, QuotaView, quota_entity_text};
 use chronik_quota::{Entity, Limits, QuotaChange};
-use tokio::time::Instant;
 
 use super::{Access, unknown};
 use crate::base::errors::{ServiceError, invalid};
@@ -24,7 +23,6 @@ impl Access {
         validate_only: bool,
         consequences: &Consequences,
     ) -> Result<(), ProposalError> {
-        let metadata = &self.context.metadata;
         let command = Command::AlterQuotas { changes: changes.clone() };
         if validate_only {
             return Ok(self.context.validate(command)?);
@@ -34,7 +32,7 @@ impl Access {
         }
         self.context.propose_tracked(command, TIMEOUT, consequences).await?;
         let is_known = |image: &MetadataImage| changes.iter().all(|change| image.quotas().has(change));
-        metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
+        self.context.wait_until_applied(TIMEOUT, is_known).await;
         Ok(())
     }
 

@@ -8,7 +8,6 @@ use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::{CreateUserRequest, NewPassword, SetPasswordRequest, UserView};
 use chronik_util::blocking::compute;
 use chronik_util::now_ms;
-use tokio::time::Instant;
 
 use super::keys::generate_secret;
 use super::{Access, unknown};
@@ -30,7 +29,7 @@ impl Access {
         self.context.metadata.propose(command, TIMEOUT).await?;
         // Once the caller has the answer, the new password is valid on this node.
         let is_known = |image: &MetadataImage| changes.iter().all(|change| change.is_made(image.users()));
-        self.context.metadata.wait_for(Instant::now() + TIMEOUT, is_known).await;
+        self.context.wait_until_applied(TIMEOUT, is_known).await;
         Ok(())
     }
 

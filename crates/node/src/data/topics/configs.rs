@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_cluster::ProposalError;
 use kafka_protocol::error::ResponseError;
-use tokio::time::Instant;
 
 use super::static_configs::static_configs;
 use super::{METADATA_TIMEOUT, Topics, another_outcome};
@@ -17,7 +16,7 @@ use chronik_kafka::backend::{
     AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure, Identity,
 };
 use chronik_kafka::telemetry::{changed_subscription, describe_subscription};
-use chronik_metadata::{BrokerId, Command, Outcome, THROTTLES, Topic, describe_defaults};
+use chronik_metadata::{BrokerId, Command, MetadataImage, Outcome, THROTTLES, Topic, describe_defaults};
 
 impl Topics {
     /// Returns a resource's entries for `DescribeConfigs`. Fails for the id of another broker.
@@ -109,11 +108,8 @@ impl Topics {
         let Outcome::GroupConfigAltered { values } = outcome else { return Err(another_outcome()) };
         if !validate_only {
             let expected = Some(&values).filter(|values| !values.is_empty());
-            let deadline = Instant::now() + METADATA_TIMEOUT;
-            self.context
-                .metadata
-                .wait_for(deadline, |image| image.group_configs().get(&group) == expected)
-                .await;
+            let is_applied = |image: &MetadataImage| image.group_configs().get(&group) == expected;
+            self.context.wait_until_applied(METADATA_TIMEOUT, is_applied).await;
         }
         Ok(values)
     }
@@ -160,11 +156,8 @@ impl Topics {
             .map_err(failure)?;
         let Outcome::BrokerConfigAltered { values } = outcome else { return Err(failure(another_outcome())) };
         if !validate_only {
-            let deadline = Instant::now() + METADATA_TIMEOUT;
-            self.context
-                .metadata
-                .wait_for(deadline, |image| *image.broker_settings().of(broker) == values)
-                .await;
+            let is_applied = |image: &MetadataImage| *image.broker_settings().of(broker) == values;
+            self.context.wait_until_applied(METADATA_TIMEOUT, is_applied).await;
         }
         Ok(())
     }

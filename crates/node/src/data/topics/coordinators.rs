@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use kafka_protocol::error::ResponseError;
-use tokio::time::Instant;
 
 use super::view::broker_info;
 use super::{METADATA_TIMEOUT, NewTopic, Topics};
@@ -26,8 +25,7 @@ impl Topics {
             Ok(_) | Err(ProposalError::Refused(MetadataError::TopicExists { .. })) => {}
             Err(error) => return Err(error),
         }
-        let deadline = Instant::now() + METADATA_TIMEOUT;
-        self.context.metadata.wait_for(deadline, |image| image.topic(name).is_some()).await;
+        self.context.wait_until_applied(METADATA_TIMEOUT, |image| image.topic(name).is_some()).await;
         self.context.metadata.image().topic(name).cloned().ok_or(ProposalError::TimedOut(METADATA_TIMEOUT))
     }
 

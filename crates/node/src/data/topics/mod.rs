@@ -243,8 +243,7 @@ impl Topics {
         let command =
             if is_kept { Command::SetTopicAside { id, now_ms } } else { Command::DeleteTopic { id } };
         self.context.metadata.propose(command, timeout).await?;
-        let deadline = Instant::now() + timeout;
-        self.context.metadata.wait_for(deadline, |image| image.topic_by_id(&topic.id).is_none()).await;
+        self.context.wait_until_applied(timeout, |image| image.topic_by_id(&topic.id).is_none()).await;
         Ok(())
     }
 
@@ -299,8 +298,7 @@ impl Topics {
                 let found = image.topic_by_id(&topic.id);
                 found.is_none_or(|t| t.partitions.len() >= count && t.config == topic.config)
             };
-            let deadline = Instant::now() + timeout.min(METADATA_TIMEOUT);
-            self.context.metadata.wait_for(deadline, known).await;
+            self.context.wait_until_applied(timeout.min(METADATA_TIMEOUT), known).await;
             if image.topic_by_id(&topic.id).is_none_or(|before| before.partitions.len() < count) {
                 self.wait_until_served(&topic, timeout).await;
             }

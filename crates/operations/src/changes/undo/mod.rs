@@ -19,7 +19,6 @@ use chronik_admin_types::v1::{
 use chronik_history::exact::TopicMarks;
 use chronik_history::{Consequences, ExactChange, destructive};
 use chronik_metadata::{Command, Revision, Subject};
-use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::changes::dependants::{Changes, Dependants};
@@ -112,10 +111,7 @@ impl Undo {
         plan.destructive |= !of_policy.is_empty();
         if !dry_run {
             self.context.propose_tracked(command, TIMEOUT, consequences).await?;
-            self.context
-                .metadata
-                .wait_for(Instant::now() + TIMEOUT, |image| image.is_reverted(revision))
-                .await;
+            self.context.wait_until_applied(TIMEOUT, |image| image.is_reverted(revision)).await;
             self.context.live_config.refresh();
             plan.effect = None;
         }

@@ -225,8 +225,7 @@ impl Placement {
             let outcome = self.context.metadata.propose(command, TIMEOUT).await?;
             if let Outcome::OperationStarted(operation) = outcome {
                 let known = |image: &MetadataImage| image.operation(operation.id).is_some();
-                let deadline = tokio::time::Instant::now() + TIMEOUT;
-                self.context.metadata.wait_for(deadline, known).await;
+                self.context.wait_until_applied(TIMEOUT, known).await;
                 let image = self.context.metadata.image();
                 return Ok(self.view(&image, &operation, &plan, reports));
             }
@@ -313,7 +312,7 @@ impl Placement {
             e => e.into(),
         })?;
         let over = |image: &MetadataImage| image.operation(id).is_some_and(|op| !op.is_running());
-        self.context.metadata.wait_for(tokio::time::Instant::now() + TIMEOUT, over).await;
+        self.context.wait_until_applied(TIMEOUT, over).await;
         if let Outcome::OperationFinished(operation) = outcome
             && operation.state == OperationState::Cancelled
             && operation.finished_ms == Some(now_ms)
