@@ -323,14 +323,7 @@ impl Links {
     ) -> Result<(), ServiceError> {
         let (principal, reason) = ("link".to_owned(), format!("copied by link {}", link.name));
         let entry = AuditEntry { principal, reason, ..AuditEntry::default() };
-        let note = |(action, object): (&str, String)| {
-            self.audit.note_entry(AuditEntry {
-                action: action.to_owned(),
-                object: object.into(),
-                ..entry.clone()
-            })
-        };
-        let notes: Vec<_> = audited(&self.context.metadata.image(), like).into_iter().map(note).collect();
+        let notes = self.audit.note_each(&entry, audited(&self.context.metadata.image(), like));
         let result = self.propose(change).await;
         for note in notes {
             match &result {

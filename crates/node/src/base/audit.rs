@@ -7,7 +7,7 @@
 //!
 //! Must never: keep a change from being carried out because it cannot be noted, or let rejected requests displace a change.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -166,6 +166,16 @@ impl Audit {
     /// Begins the entry of a change that no Kafka client has asked for.
     pub fn note_entry(&self, entry: AuditEntry) -> Note {
         Note::begin(Some(self.recorder.clone()), entry)
+    }
+
+    /// Begins a copy of `entry` for each action and its object.
+    pub fn note_each(&self, entry: &AuditEntry, changes: BTreeSet<(&str, String)>) -> Vec<Note> {
+        let copy = |(action, object): (&str, String)| AuditEntry {
+            action: action.to_owned(),
+            object: object.into(),
+            ..entry.clone()
+        };
+        changes.into_iter().map(copy).map(|entry| self.note_entry(entry)).collect()
     }
 
     /// Writes the requests that were counted since the last call to the audit log.
