@@ -81,16 +81,13 @@ impl ConsumerGroups {
         self.at_leaders(actions, Timeouts::DEFAULT).await
     }
 
-    pub(in crate::coordinators::groups) async fn share_pause(
-        &self,
-        mut report: GroupReport,
-    ) -> Result<GroupPause, ServiceError> {
+    pub(crate) async fn share_pause(&self, mut report: GroupReport) -> Result<GroupPause, ServiceError> {
         let shares = self.shares_of(&mut report, 0).await.unwrap_or_default();
         shares.require_all()?;
         Ok(pause_of(&report, &shares, &report.paused.iter().collect()))
     }
 
-    pub(in crate::coordinators::groups) async fn pause_shares(
+    pub(crate) async fn pause_shares(
         &self,
         mut report: GroupReport,
         request: PauseGroupRequest,
@@ -121,7 +118,7 @@ impl ConsumerGroups {
 
     /// Narrows a share group's report to one partition, with its start offset. Returns the first record of the window, if
     /// that has passed waiting records.
-    pub(in crate::coordinators::groups) async fn prepare_skip(
+    pub(crate) async fn prepare_skip(
         &self,
         report: &mut GroupReport,
         topic: &str,
@@ -145,7 +142,7 @@ impl ConsumerGroups {
 
     /// Returns the last offset of a skip of one record, if the log has no record at the offset `gap`. `next` is the first
     /// record after it.
-    pub(in crate::coordinators::groups) async fn resolve_gap(
+    pub(crate) async fn resolve_gap(
         &self,
         group: &str,
         partition: (String, i32),
@@ -188,7 +185,7 @@ impl ConsumerGroups {
     }
 
     /// Returns the first and the last offset of each range of unfinished records within these offsets.
-    pub(in crate::coordinators::groups) async fn unfinished_ranges(
+    pub(crate) async fn unfinished_ranges(
         &self,
         group: &str,
         topic: &str,
@@ -205,7 +202,7 @@ impl ConsumerGroups {
 
     /// Discards the unfinished records that a change passes, and corrects its count of them. Records outside the
     /// `previewed` ranges stay.
-    pub(in crate::coordinators::groups) async fn skip_shares(
+    pub(crate) async fn skip_shares(
         &self,
         group: &str,
         change: &mut OffsetChange,
@@ -224,7 +221,7 @@ impl ConsumerGroups {
     }
 
     /// Sets start offsets of a share group without members that this node coordinates, and creates it if necessary.
-    pub(in crate::coordinators::groups) async fn set_start_offsets_here(
+    pub(crate) async fn set_start_offsets_here(
         &self,
         group: &str,
         offsets: Vec<(String, i32, i64)>,
@@ -237,7 +234,7 @@ impl ConsumerGroups {
         self.coordinator.set_share_offsets(group, by_id.ok_or(ResponseError::UnknownTopicOrPartition)?).await
     }
 
-    pub(in crate::coordinators::groups) async fn reset_running_shares(
+    pub(crate) async fn reset_running_shares(
         &self,
         mut report: GroupReport,
         request: ResetOffsetsRequest,

@@ -185,10 +185,7 @@ impl ConsumerGroups {
         (0..actions.len()).map(|index| replies.remove(&index)).collect()
     }
 
-    pub(in crate::coordinators::groups) async fn share_tasks_here(
-        &self,
-        tasks: Vec<ShareTask>,
-    ) -> Vec<(usize, ShareReply)> {
+    pub(crate) async fn share_tasks_here(&self, tasks: Vec<ShareTask>) -> Vec<(usize, ShareReply)> {
         let deadline = Instant::now() + GAP_SCAN_TIMEOUT;
         let each = tasks
             .into_iter()

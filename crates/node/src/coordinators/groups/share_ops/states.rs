@@ -31,7 +31,7 @@ pub(crate) struct GroupShares(BTreeMap<(String, i32), Option<ShareStatus>>);
 
 impl ConsumerGroups {
     /// Returns the state of the share groups among `reports`, and adds their start offsets and pauses to the reports.
-    pub(in crate::coordinators::groups) async fn gather_shares(
+    pub(crate) async fn gather_shares(
         &self,
         mut reports: Vec<&mut GroupReport>,
         max_in_flight: usize,
@@ -65,7 +65,7 @@ impl ConsumerGroups {
         each.collect()
     }
 
-    pub(in crate::coordinators::groups) async fn shares_of(
+    pub(crate) async fn shares_of(
         &self,
         report: &mut GroupReport,
         max_in_flight: usize,
@@ -75,7 +75,7 @@ impl ConsumerGroups {
 
     /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown. Returns the number of
     /// finished records after them.
-    pub(in crate::coordinators::groups) async fn add_start_offsets(
+    pub(crate) async fn add_start_offsets(
         &self,
         report: &mut GroupReport,
         topics: Option<&[String]>,
@@ -149,11 +149,7 @@ impl GroupShares {
     }
 
     /// Corrects a position that was derived from the start offset alone, at which `markers` offsets without records follow.
-    pub(in crate::coordinators::groups) fn refine(
-        &self,
-        position: GroupPartition,
-        markers: i64,
-    ) -> GroupPartition {
+    pub(crate) fn refine(&self, position: GroupPartition, markers: i64) -> GroupPartition {
         let status = self.status(&position);
         // Only the first of those offsets is known to be unfinished, and the leader may have omitted it.
         let unfinished =
@@ -173,7 +169,7 @@ impl GroupShares {
     }
 
     /// The first record of each window that has passed waiting records, if it has been delivered.
-    pub(in crate::coordinators::groups) fn window_starts(&self) -> BTreeMap<String, i64> {
+    pub(crate) fn window_starts(&self) -> BTreeMap<String, i64> {
         let starts = self.0.iter().filter_map(|((topic, index), status)| {
             let status = status.as_ref()?;
             let start = status.window_start.filter(|start| Some(*start) > status.start_offset)?;
@@ -195,11 +191,7 @@ impl GroupShares {
     }
 
     /// The partition that the group is stuck on. A slow record does not count while the others are still delivered.
-    pub(in crate::coordinators::groups) fn stuck_on(
-        &self,
-        positions: &[GroupPartition],
-        now_ms: i64,
-    ) -> Option<String> {
+    pub(crate) fn stuck_on(&self, positions: &[GroupPartition], now_ms: i64) -> Option<String> {
         let stuck_if = |condition: fn(&ShareStatus) -> bool| {
             let applies =
                 |p: &&GroupPartition| self.status(p).is_some_and(|it| !it.partition.paused && condition(it));
@@ -213,7 +205,7 @@ impl GroupShares {
     }
 
     /// What health reports about the group.
-    pub(in crate::coordinators::groups) fn findings(
+    pub(crate) fn findings(
         &self,
         report: &GroupReport,
         positions: &[GroupPartition],
@@ -243,7 +235,7 @@ impl GroupShares {
         (stuck, is_notable.then(|| ShareGroupReport { group: report.group.clone(), ..share }))
     }
 
-    pub(in crate::coordinators::groups) fn metrics(&self, topic: &str) -> Option<ShareMetrics> {
+    pub(crate) fn metrics(&self, topic: &str) -> Option<ShareMetrics> {
         let mut sum = ShareMetrics::default();
         for (_, status) in self.0.range((topic.to_owned(), 0)..=(topic.to_owned(), i32::MAX)) {
             let partition = &status.as_ref()?.partition;
@@ -257,7 +249,7 @@ impl GroupShares {
         Some(sum)
     }
 
-    pub(in crate::coordinators::groups) fn into_detail(self, settings: &ShareSettings) -> ShareDetail {
+    pub(crate) fn into_detail(self, settings: &ShareSettings) -> ShareDetail {
         let unavailable = self.unavailable().collect();
         ShareDetail {
             delivery_count_limit: settings.delivery_count_limit,
