@@ -41,6 +41,7 @@ use tracing::warn;
 use crate::base::audit::Audit;
 use crate::base::context::Context;
 use crate::coordinators::dead_letters::DeadLetterErrors;
+use crate::coordinators::share_partitions::SharePartitions;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::records::Records;
 use crate::data::topics::Topics;
@@ -107,7 +108,7 @@ impl ConsumerGroups {
         };
         let store = StateTopic::new(&context, CONSUMER_OFFSETS);
         let coordinator = Coordinator::new(Arc::new(store), config)
-            .with_share_partitions(Arc::new(share::PartitionLeaders(context.clone())));
+            .with_share_partitions(Arc::new(SharePartitions::new(context.clone())));
         Self {
             share_sessions: ShareSessions::new(context.config.get(&settings::GROUP_SHARE_MAX_SHARE_SESSIONS)),
             context,

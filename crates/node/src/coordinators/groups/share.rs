@@ -1,14 +1,12 @@
 //! Share groups at their coordinator: its way to the leaders of partitions, and changes of start offsets.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use kafka_protocol::error::ResponseError;
 use uuid::Uuid;
 
 use super::ConsumerGroups;
-use crate::base::context::Context;
 use crate::base::errors::ServiceError;
 use crate::coordinators::share_partitions::SharePartitions;
 use chronik_admin_types::v1::Object;
@@ -17,10 +15,7 @@ use chronik_coordinator::consumer::Partition;
 use chronik_coordinator::share::StateChange;
 use chronik_kafka::backend::Identity;
 
-/// The leaders of all partitions, as the coordinator needs them.
-pub(super) struct PartitionLeaders(pub(super) Arc<Context>);
-
-impl chronik_coordinator::SharePartitions for PartitionLeaders {
+impl chronik_coordinator::SharePartitions for SharePartitions {
     fn change<'a>(
         &'a self,
         group: &'a str,
@@ -36,12 +31,11 @@ impl chronik_coordinator::SharePartitions for PartitionLeaders {
                 StateChange::Delete => deletions.push(partition),
             }
         }
-        let leaders = SharePartitions::new(self.0.clone());
         Box::pin(async move {
-            let mut initialized = leaders.initialize(group, &initializations).await.into_iter();
-            let mut added = leaders.initialize_at_start(group, &additions).await.into_iter();
-            let mut reset = leaders.reset(group, &resets).await.into_iter();
-            let mut deleted = leaders.delete(group, &deletions).await.into_iter();
+            let mut initialized = self.initialize(group, &initializations).await.into_iter();
+            let mut added = self.initialize_at_start(group, &additions).await.into_iter();
+            let mut reset = self.reset(group, &resets).await.into_iter();
+            let mut deleted = self.delete(group, &deletions).await.into_iter();
             let results = changes.iter().map_while(|(_, change)| match change {
                 StateChange::Initialize => initialized.next(),
                 StateChange::InitializeAtStart => added.next(),
