@@ -52,7 +52,7 @@ pub(crate) async fn run(
         Err(denial) => denial,
     };
     if let Some(view) = view.filter(|_| response.status() == StatusCode::FORBIDDEN) {
-        server.rejected.note(403, Some(view.address()), &method, &uri, Some(view.key_id()));
+        server.rejected.note(403, Some(view.address()), &method, &uri, Some(&view.key_id));
     }
     response
 }

@@ -15,6 +15,7 @@ pub struct AclView {
     authorizer: Arc<Authorizer>,
     principal: Arc<str>,
     /// The id of the API key that the caller has presented.
+    /// The id of the caller's key.
     pub key_id: Arc<str>,
     address: IpAddr,
     /// The address in the form that ACLs have.
@@ -48,11 +49,6 @@ impl AclView {
     /// Identifies the principal, the address and the ACLs.
     pub fn id(&self) -> ViewId {
         ViewId(Arc::downgrade(&self.authorizer), self.principal.clone(), self.address)
-    }
-
-    /// The id of the caller's key.
-    pub fn key_id(&self) -> &str {
-        &self.key_id
     }
 
     /// The address of the caller.

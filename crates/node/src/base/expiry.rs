@@ -71,17 +71,7 @@ impl Context {
 
     /// The log start offset that retention sets at `now_ms` under the settings of `topic`.
     pub async fn expired(&self, partition: &LivePartition, topic: &Topic, now_ms: i64) -> i64 {
-        self.expired_with(partition, topic, &self.topic_defaults(), now_ms).await
-    }
-
-    /// Like [`Self::expired`], with other defaults.
-    pub(crate) async fn expired_with(
-        &self,
-        partition: &LivePartition,
-        topic: &Topic,
-        defaults: &TopicDefaults,
-        now_ms: i64,
-    ) -> i64 {
+        let defaults = &self.topic_defaults();
         let (rule, start) = (self.expiry_rule(partition, topic, defaults), partition.bounds().0);
         if self.follows_source(partition, topic, defaults) {
             return start;

@@ -75,9 +75,8 @@ impl History {
     /// Records the events if this node is the metadata leader, and remembers them otherwise. Returns whether this node records
     /// events.
     async fn record_events(&self, events: Vec<Event>, was_in_office: bool, gatherer: &mut Gatherer) -> bool {
-        let history = self;
         if !self.context.leads_metadata() {
-            let mut seen = history.seen.lock();
+            let mut seen = self.seen.lock();
             seen.extend(events);
             if self.is_recorded_by_somebody() {
                 seen.retain(|event| event.at_ms >= now_ms() - REMEMBERED_MS);
@@ -86,12 +85,13 @@ impl History {
             seen.drain(..surplus);
             return false;
         }
-        let mut due = std::mem::take(&mut *history.seen.lock());
+        let mut due = std::mem::take(&mut *self.seen.lock());
         due.extend(events);
         if !was_in_office && !due.is_empty() {
-            let Some(recorded) = self.recorded_since(due[0].at_ms - TOGETHER_MS).await else {
+            let Some(recorded) = self.recorded_events(due[0].at_ms - TOGETHER_MS, MOST_SEEN, |_| true).await
+            else {
                 // Nothing is recorded before it is known what the previous metadata leader has recorded.
-                history.seen.lock().splice(0..0, due);
+                self.seen.lock().splice(0..0, due);
                 return false;
             };
             let same = |event: &Event| recorded.iter().find(|known| is_same(known, event));
@@ -108,14 +108,9 @@ impl History {
             }
         }
         for event in due {
-            history.recorder.record(Entry::Event(event));
+            self.recorder.record(Entry::Event(event));
         }
         true
-    }
-
-    /// The events in the topic since `since_ms`; `None` if the topic cannot be read now.
-    async fn recorded_since(&self, since_ms: i64) -> Option<Vec<Event>> {
-        self.recorded_events(since_ms, MOST_SEEN, |_| true).await
     }
 
     /// The newest matching events in the topic, in the order of their recording; `None` if the topic has no leader.

@@ -11,6 +11,8 @@ mod read;
 mod scanner;
 mod write;
 
+pub(crate) use scanner::AuthoredPage;
+
 use std::sync::Arc;
 
 use tokio::sync::Semaphore;

@@ -59,17 +59,8 @@ impl RecordAccess {
         self.read_as(topic, request, caller).await
     }
 
-    /// Like [`Self::read`], for a dead-letter topic.
-    pub(crate) async fn read_with_authors(
-        &self,
-        topic: &str,
-        request: ReadRecordsRequest,
-        caller: &Caller,
-    ) -> Result<AuthoredPage, ServiceError> {
-        self.read_as(topic, request, caller).await
-    }
-
-    async fn read_as<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+    /// Like [`Self::read`]. An [`AuthoredPage`] also has the authors of dead letters.
+    pub(crate) async fn read_as<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
         &self,
         topic: &str,
         request: ReadRecordsRequest,

@@ -9,7 +9,7 @@ use tracing::warn;
 use uuid::Uuid;
 
 use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
-use crate::base::errors::failure;
+use crate::base::errors::{failure, shortened};
 use chronik_admin_types::v1::Object;
 use chronik_history::Consequences;
 use chronik_kafka::backend::{
@@ -24,7 +24,8 @@ impl Topics {
     }
 
     pub(super) fn known(&self, topic: &str) -> Result<Arc<Topic>, Failure> {
-        self.named(topic).map_err(|unknown| failure(unknown.into()))
+        let unknown = || failure(MetadataError::UnknownTopicName { name: shortened(topic) }.into());
+        self.context.metadata.image().topic(topic).cloned().ok_or_else(unknown)
     }
 
     /// Creates one topic of a `CreateTopics` request. After a mere validation, its id is nil.

@@ -27,7 +27,6 @@ use uuid::Uuid;
 
 use crate::base::audit::Audit;
 use crate::base::context::Context;
-use crate::base::errors::shortened;
 use crate::data::access::Access;
 use chronik_cluster::calls::write_json;
 use chronik_cluster::{ProposalError, now_ms};
@@ -317,10 +316,5 @@ impl Topics {
             }
             _ => Ok(()),
         }
-    }
-
-    fn named(&self, topic: &str) -> Result<Arc<Topic>, MetadataError> {
-        let unknown = || MetadataError::UnknownTopicName { name: shortened(topic) };
-        self.context.metadata.image().topic(topic).cloned().ok_or_else(unknown)
     }
 }

@@ -26,7 +26,7 @@ use crate::coordinators::dead_letters::letter::{self, Letter, batch_len};
 use crate::coordinators::dead_letters::verdict::{AtOffset, Judge, Plan, Republication};
 use crate::coordinators::groups::ConsumerGroups;
 use crate::data::group_config::share_settings;
-use crate::data::record_access::RecordAccess;
+use crate::data::record_access::{AuthoredPage, RecordAccess};
 
 /// The most letters of a request.
 const PAGE_LETTERS: u32 = 1_000;
@@ -98,7 +98,7 @@ impl ConsumerGroups {
             filter: Some(SearchFilter { headers: vec![of_group], ..SearchFilter::default() }),
             topic_id: request.topic_id.clone(),
         };
-        let mut read = records.read_with_authors(&topic, read, caller).await?;
+        let mut read: AuthoredPage = records.read_as(&topic, read, caller).await?;
         let mut found = std::mem::take(&mut read.page.records);
         found.retain(|record| request.filter.since_ms.is_none_or(|since| record.timestamp_ms >= since));
         let letters = found.into_iter().filter_map(|record| {
