@@ -51,7 +51,8 @@ const IDLE_BUFFER_INTERVAL: Duration = Duration::from_secs(10);
 pub struct Maintenance {
     context: Arc<Context>,
     history: Arc<History>,
-    loads: Loads,
+    /// How busy the partitions are that this node leads.
+    pub loads: Loads,
     scrub_states: ScrubStates,
     archive: Arc<Archive>,
     /// The retention that each topic had before it was shortened.
@@ -91,11 +92,6 @@ impl Maintenance {
             retention_worklist,
             cleaning_worklist,
         }
-    }
-
-    /// How busy the partitions are that this node leads.
-    pub fn loads(&self) -> &Loads {
-        &self.loads
     }
 
     /// The partition's name for an error, such as `orders-3`.

@@ -6,7 +6,6 @@ use std::time::Duration;
 use chronik_cluster::now_ms;
 use chronik_config::settings::{DISK_BYTES_PER_SECOND, DISK_REQUESTS_PER_SECOND, SORT_AFTER};
 use chronik_log::Retention;
-use chronik_metadata::{retention_bytes, retention_ms};
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_wal::{DiskSpeed, Sorting};
 
@@ -39,12 +38,11 @@ pub(super) async fn run(maintenance: Arc<Maintenance>, task: Task) {
 /// How long the records of a group stay on this disk at most; `None` if they will soon leave it. That holds for the
 /// metadata log, and for a deleted topic.
 fn retention(context: &Context, group: GroupId) -> Option<Duration> {
-    let (image, defaults) = (context.metadata.image(), context.topic_defaults());
+    let image = context.metadata.image();
     let Some((topic, ..)) = image.partition(group) else {
         return (group != METADATA_GROUP && !image.kept_groups().contains(&group)).then_some(Duration::ZERO);
     };
-    let whole = || Retention { ms: retention_ms(topic, &defaults), bytes: retention_bytes(topic, &defaults) };
-    let Retention { ms, bytes } = context.local_retention(topic).unwrap_or_else(whole);
+    let Retention { ms, bytes } = context.local_retention(topic).unwrap_or_else(|| context.retention(topic));
     // A limit in bytes expires records soon if it has left none that are older.
     let turns_over = context.partitions.get(group).filter(|_| bytes.is_some()).is_some_and(|partition| {
         let start = partition.local_log_start_offset();

@@ -92,7 +92,7 @@ async fn run_controller(node: Node, task: Task) {
         groups.clone(),
         liveness.clone(),
         caller.clone(),
-        node.maintenance.loads().clone(),
+        node.maintenance.loads.clone(),
         live_config.clone(),
         automation.clone(),
         node.context.voter_selector.clone(),

@@ -76,33 +76,28 @@ impl ScrubState {
 /// What scrubbing has shown of the groups on this node. Cheap to clone.
 #[derive(Clone)]
 pub struct ScrubStates {
-    inner: Arc<Inner>,
-}
-
-struct Inner {
-    kept: StateFile<ScrubState>,
-    read_bytes: AtomicU64,
+    kept: Arc<StateFile<ScrubState>>,
+    read_bytes: Arc<AtomicU64>,
 }
 
 impl ScrubStates {
     /// Reads the file in the data directory, if there is one.
     pub fn open(disk: &Arc<dyn Disk>, data_dir: &Path) -> Self {
-        let inner = Inner { kept: StateFile::open(disk, data_dir, FILE), read_bytes: AtomicU64::new(0) };
-        Self { inner: Arc::new(inner) }
+        Self { kept: Arc::new(StateFile::open(disk, data_dir, FILE)), read_bytes: Arc::default() }
     }
 
     /// What is known of the group.
     pub fn of(&self, group: GroupId) -> ScrubState {
-        self.inner.kept.of(group).unwrap_or_default()
+        self.kept.of(group).unwrap_or_default()
     }
 
     pub(super) fn note(&self, group: GroupId, state: ScrubState) {
-        self.inner.kept.note(group, state);
+        self.kept.note(group, state);
     }
 
     /// Forgets the groups that are not on this node any more.
     pub(super) fn retain(&self, is_here: impl Fn(GroupId) -> bool) {
-        self.inner.kept.retain(is_here);
+        self.kept.retain(is_here);
     }
 
     /// Forgets the scrubs that precede a recovery, which may have combined logs of different times.
@@ -112,13 +107,13 @@ impl ScrubStates {
                 .filter(|at_ms| state.tried_at_ms < *at_ms && *at_ms <= now_ms)
                 .map(|_| *group)
         };
-        let outdated: HashSet<GroupId> = self.inner.kept.all().iter().filter_map(is_outdated).collect();
+        let outdated: HashSet<GroupId> = self.kept.all().iter().filter_map(is_outdated).collect();
         self.retain(|group| !outdated.contains(&group));
     }
 
     /// Returns those of `groups` that are due and whose replicas are not known to differ, the one that has waited longest first.
     pub(super) fn due(&self, groups: Vec<GroupId>, now_ms: i64, interval: Duration) -> Vec<GroupId> {
-        let by_group = self.inner.kept.all();
+        let by_group = self.kept.all();
         let due = |group| match by_group.get(&group) {
             Some(ScrubState { found: Some(_), .. }) => None,
             known => Some((known.map_or(0, |state| state.due_ms(interval)), group)),
@@ -131,23 +126,23 @@ impl ScrubStates {
 
     /// Returns those of `groups` whose replicas are known to differ.
     pub fn differing(&self, groups: Vec<GroupId>) -> Vec<(GroupId, Divergence)> {
-        let by_group = self.inner.kept.all();
+        let by_group = self.kept.all();
         groups.into_iter().filter_map(|group| Some((group, by_group.get(&group)?.found.clone()?))).collect()
     }
 
     /// Counts bytes that were read to compare replicas.
     pub(super) fn count_read(&self, bytes: u64) {
-        self.inner.read_bytes.fetch_add(bytes, Ordering::Relaxed);
+        self.read_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
     /// How many bytes this node has read to compare replicas, since it started.
     pub fn read_bytes(&self) -> u64 {
-        self.inner.read_bytes.load(Ordering::Relaxed)
+        self.read_bytes.load(Ordering::Relaxed)
     }
 
     /// Writes the file if it lacks something. Blocks.
     pub(super) fn save(&self) {
-        self.inner.kept.save();
+        self.kept.save();
     }
 }
 

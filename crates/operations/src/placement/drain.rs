@@ -41,7 +41,7 @@ impl Placement {
         let may_lead = |b: BrokerId| {
             self.context.liveness.is_alive(b) && image.broker(b).is_some_and(|b| !b.avoids_leadership())
         };
-        let relief = if drained {
+        let DrainPlan { mut moves, mut blocked_on } = if drained {
             relief(&image, node, leadership, may_lead)
         } else {
             returns(&image, node, leadership, self.context.liveness.is_alive(node))
@@ -52,16 +52,11 @@ impl Placement {
             let shown = |image: &MetadataImage| image.broker(node).is_none_or(|b| b.drained == drained);
             self.context.wait_until_applied(TIMEOUT, shown).await;
         }
-        Ok(drain_response(node, drained, relief))
+        let moves_total = moves.len() as u64;
+        moves.truncate(MOVES_SHOWN);
+        blocked_on.truncate(BLOCKERS_SHOWN);
+        Ok(DrainAnswer { node_id: node, drained, moves, moves_total, blocked_on })
     }
-}
-
-fn drain_response(node: BrokerId, drained: bool, relief: DrainPlan) -> DrainAnswer {
-    let DrainPlan { mut moves, mut blocked_on } = relief;
-    let moves_total = moves.len() as u64;
-    moves.truncate(MOVES_SHOWN);
-    blocked_on.truncate(BLOCKERS_SHOWN);
-    DrainAnswer { node_id: node, drained, moves, moves_total, blocked_on }
 }
 
 /// Where the leaderships of a node go once the node is drained.

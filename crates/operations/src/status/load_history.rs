@@ -14,7 +14,7 @@ use chronik_cluster::now_ms;
 use chronik_node::base::machine;
 use chronik_node::base::tasks::Task;
 use chronik_status::hour::STEP_MS;
-use chronik_status::{Latencies, Percentiles, Reading};
+use chronik_status::{Latencies, Reading};
 use chronik_wal::FSYNC_BUCKETS_US;
 
 pub(super) async fn measure(status: Arc<StatusService>, task: Task) {
@@ -54,16 +54,12 @@ impl StatusService {
         }
     }
 
-    fn latencies(&self) -> Latencies {
+    pub(super) fn latencies(&self) -> Latencies {
         let wal = self.context.groups.wal().stats();
         Latencies {
             produce: self.ports.traffic.produce_latency(),
             commit: self.context.partitions.shared.commits.snapshot(),
             fsync: Latency::counted(&FSYNC_BUCKETS_US, &wal.fsync_buckets, wal.fsync_total),
         }
-    }
-
-    pub(crate) fn latencies_of_last_minute(&self) -> Percentiles {
-        self.past.hour.lock().last_minute(&self.latencies())
     }
 }

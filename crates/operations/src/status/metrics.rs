@@ -20,7 +20,7 @@ use chronik_node::base::metrics::{
 use chronik_node::coordinators::groups::TopicLag;
 use chronik_partition::LivePartition;
 use chronik_raft::{GroupId, METADATA_GROUP};
-use chronik_status::{ClusterSnapshot, views};
+use chronik_status::{ClusterSnapshot, NodeReports, views};
 
 /// The most partitions, and the most committed offsets, that have metrics. The help texts of the metrics that count the omitted
 /// ones name this number too.
@@ -59,7 +59,7 @@ impl StatusService {
         let (partitions, omitted) = self.partition_metrics(&image);
         let terms = partitions.iter().filter_map(|it| Some(((it.topic.clone(), it.partition), it.term?)));
         let term_changes = self.past.term_changes.lock().record(tokio::time::Instant::now(), terms);
-        let cluster = self.local_cluster_snapshot();
+        let cluster = self.cluster_snapshot_from(NodeReports::new());
         let client_totals = self.ports.traffic.update_vitals().totals().clone();
         let tolerance = polled.map(views::fault_tolerance).unwrap_or_default();
         MetricsSnapshot {

@@ -193,11 +193,6 @@ impl StatusService {
         Ok(snapshot)
     }
 
-    /// The cluster as this node knows it without contacting other nodes.
-    pub(crate) fn local_cluster_snapshot(&self) -> ClusterSnapshot {
-        self.cluster_snapshot_from(NodeReports::new())
-    }
-
     /// The state of the cluster according to these reports.
     pub(crate) fn cluster_snapshot_from(&self, reports: NodeReports) -> ClusterSnapshot {
         let (rates, processor_time) = (Arc::default(), Duration::ZERO);
@@ -242,7 +237,11 @@ impl StatusService {
             Some((node, known, report, here_ms))
         });
         let own = known(me);
-        let local = self.local_report(request(own.as_deref()));
+        let local = async {
+            let (status, request) = (self.clone(), request(own.as_deref()));
+            let lags = self.lags_for(&request).await;
+            blocking::compute(move || status.report_now(&request, lags)).await
+        };
         let (local, responses) = tokio::join!(local, join_all(calls));
         let (report, looking) = local.unzip();
         let read = move || {
@@ -277,12 +276,6 @@ impl StatusService {
         encoded.map(|(report, _)| report.into()).ok_or_else(|| "this node is stopping".into())
     }
 
-    /// This node's own report, and the CPU time that it took; `None` if the node is stopping.
-    async fn local_report(self: &Arc<Self>, request: NodeReportRequest) -> Option<(NodeReport, Duration)> {
-        let (status, lags) = (self.clone(), self.lags_for(&request).await);
-        blocking::compute(move || status.report_now(&request, lags)).await
-    }
-
     /// The lags of consumer groups for a report. Reports without Raft groups are asked for all the time, so recent lags are good
     /// enough for them, and the leaders are not asked each time.
     async fn lags_for(&self, request: &NodeReportRequest) -> Option<TopicLags> {
@@ -297,7 +290,7 @@ impl StatusService {
         let disk = self.context.groups.wal().disk_space().ok();
         let (usage, backlog) =
             (machine::usage(), self.context.groups.wal().sort_backlog().unwrap_or_default());
-        let latencies = self.latencies_of_last_minute();
+        let latencies = self.past.hour.lock().last_minute(&self.latencies());
         let mut of_groups = NodeReport::default();
         if !request.without_groups {
             self.report_groups(request, &mut of_groups);
