@@ -25,7 +25,7 @@ const TRAILER: usize = 4 + 4 + MAGIC.len();
 pub const MAX_OBJECT_BYTES: usize = 32 << 20;
 
 /// Successive batches of one partition.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
     /// The id of the topic.
     pub topic: Uuid,

@@ -62,21 +62,7 @@ impl Archive {
             let Some(end) = log.end().filter(|end| *end > start) else { continue };
             let missing = log.lacks(&(start..end));
             let (cluster, topic) = (cluster.to_owned(), topic.id);
-            let from = Restoring {
-                cluster,
-                topic,
-                partition: index,
-                start: 0,
-                end,
-                missing,
-                follows: false,
-                copy_ms: None,
-                accepted_below: 0,
-                max_end: None,
-                is_exposed: false,
-                aborted: Vec::new(),
-                at_ms: None,
-            };
+            let from = Restoring { cluster, topic, partition: index, end, missing, ..Restoring::default() };
             found.insert(partition.group, from);
         }
         warnings.extend(searches.values().filter_map(corruption_warning).collect::<BTreeSet<_>>());

@@ -59,7 +59,7 @@ pub struct Partition {
 }
 
 /// Records of an archive, which a partition gets at the offsets that they had.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Restoring {
     /// The id of the cluster that archived them.

@@ -81,9 +81,7 @@ impl Archive {
                 copy_ms,
                 at_ms,
                 aborted,
-                accepted_below: 0,
-                max_end: None,
-                is_exposed: false,
+                ..Restoring::default()
             })
         };
         futures::stream::iter(0..topic.partitions).map(extent).buffered(AT_ONCE).try_collect().await

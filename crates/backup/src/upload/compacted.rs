@@ -95,18 +95,7 @@ impl Archive {
             }
             let (term, first, end, log_start) = (copy.term, offsets.start, offsets.end, partition.bounds().0);
             let moments = vec![Moment(copy.ms, end)];
-            let run = Run {
-                topic,
-                partition: index,
-                term,
-                first,
-                end,
-                log_start,
-                moments,
-                at: 0,
-                bytes: 0,
-                crc: 0,
-            };
+            let run = Run { topic, partition: index, term, first, end, log_start, moments, ..Run::default() };
             let name = names::copy_part(cluster, topic, index, &copy, first, end.min(copy.end));
             store.write_run(&name, run, vec![records]).await?;
             next = end;

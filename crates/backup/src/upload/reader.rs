@@ -47,7 +47,7 @@ impl Archive {
         let known = self.moments.lock().get(&partition.id()).cloned().unwrap_or_default();
         let moments = known.of(first, end, now_ms());
         let (topic, partition) = (partition.topic(), partition.index());
-        let run = Run { topic, partition, term, first, end, log_start, moments, at: 0, bytes: 0, crc: 0 };
+        let run = Run { topic, partition, term, first, end, log_start, moments, ..Run::default() };
         Ok(Some(Gathered { run, pieces }))
     }
 }

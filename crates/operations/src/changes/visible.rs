@@ -29,12 +29,9 @@ pub(super) fn clients(clients: &mut Vec<TopicClient>, caller: &Caller) {
     if !hidden.is_empty() {
         clients.push(TopicClient {
             client_id: counted(hidden.len(), "hidden client"),
-            principal: String::new(),
-            host: String::new(),
-            groups: Vec::new(),
             write_age_ms: hidden.iter().filter_map(|client| client.write_age_ms).min(),
             read_age_ms: hidden.iter().filter_map(|client| client.read_age_ms).min(),
-            stands_for_group: None,
+            ..TopicClient::default()
         });
     }
 }

@@ -84,10 +84,9 @@ fn shown(client: RecentClient) -> TopicClient {
         client_id: client.client_id,
         principal: client.by.principal.to_string(),
         host: client.by.host.to_string(),
-        groups: Vec::new(),
         write_age_ms: client.wrote.map(ms),
         read_age_ms: client.read.map(ms),
-        stands_for_group: None,
+        ..TopicClient::default()
     }
 }
 
