@@ -1,4 +1,4 @@
-//! The source of a configuration value, numbered as in `DescribeConfigs`.
+//! The source and the type of a configuration value, numbered as in `DescribeConfigs`.
 
 /// Where a configuration value comes from (KIP-226).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,4 +18,28 @@ pub enum ConfigSource {
     ClientMetrics = 7,
     /// Set on the group.
     DynamicGroup = 8,
+}
+
+/// The type of a configuration value (KIP-569).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(i8)]
+pub enum ConfigKind {
+    /// true or false.
+    Boolean = 1,
+    /// Text.
+    String = 2,
+    /// 32-bit integer.
+    Int = 3,
+    /// 16-bit integer.
+    Short = 4,
+    /// 64-bit integer.
+    Long = 5,
+    /// Floating point.
+    Double = 6,
+    /// Comma-separated list.
+    List = 7,
+    /// Class name.
+    Class = 8,
+    /// A secret, which clients never see.
+    Password = 9,
 }

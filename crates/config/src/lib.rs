@@ -63,7 +63,7 @@ pub use acl::AclConfig;
 pub use api_key::{ApiKey, ApiKeyError};
 pub use changed_value::ChangedValue;
 pub use client_racks::ClientRacks;
-pub use config_source::ConfigSource;
+pub use config_source::{ConfigKind, ConfigSource};
 pub use config_view::{ConfigEntry, ConfigView};
 pub use declaration::{FromValue, Key};
 pub use discovery::DnsName;

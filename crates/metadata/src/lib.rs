@@ -72,13 +72,12 @@ pub use revision::{Revision, Subject};
 pub use snapshot::level_of_snapshot;
 pub use snapshot_recovery::{RestoredBroker, SnapshotRecovery};
 pub use topic_config::{
-    BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, ConfigType, DEAD_LETTERS_ENABLE,
-    DynamicDefaults, Effect, Incoming, LEADER_RACKS, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS,
-    REMOTE_STORAGE_ENABLE, Synonym, THROTTLES, TopicDefaults, built_in, check_compaction_lags, compaction,
-    default_names, defaulted_by, deletes_records, describe, describe_defaults, effect, incoming, is_tiered,
-    leader_racks, local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_among,
-    min_insync_replicas, read_racks, retention_bytes, retention_ms, segment_ms, setting_names, tidy,
-    validate_config,
+    BrokerSettings, Compaction, ConfigEntry, ConfigError, ConfigSource, DEAD_LETTERS_ENABLE, DynamicDefaults,
+    Effect, Incoming, LEADER_RACKS, MAX_MESSAGE_BYTES_LIMIT, READ_REPLICA_RACKS, REMOTE_STORAGE_ENABLE,
+    Synonym, THROTTLES, TopicDefaults, built_in, check_compaction_lags, compaction, default_names,
+    defaulted_by, deletes_records, describe, describe_defaults, effect, incoming, is_tiered, leader_racks,
+    local_retention_bytes, local_retention_ms, max_message_bytes, min_insync_among, min_insync_replicas,
+    read_racks, retention_bytes, retention_ms, segment_ms, setting_names, tidy, validate_config,
 };
 pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,

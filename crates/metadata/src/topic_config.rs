@@ -40,7 +40,7 @@ pub use self::in_force::{
     min_insync_among, min_insync_replicas, read_racks, retention_bytes, retention_ms,
 };
 pub use self::incoming::{Incoming, incoming};
-pub use self::kinds::{ConfigType, Effect};
+pub use self::kinds::Effect;
 use crate::broker::BrokerId;
 use crate::image::MetadataImage;
 
@@ -156,7 +156,7 @@ pub fn tidy(name: &str, value: &mut String) {
     if value.trim().len() != value.len() {
         *value = value.trim().to_owned();
     }
-    if definition(name).is_some_and(|definition| definition.kind == ConfigType::Boolean) {
+    if definition(name).is_some_and(|definition| definition.kind == chronik_config::ConfigKind::Boolean) {
         value.make_ascii_lowercase();
     }
 }

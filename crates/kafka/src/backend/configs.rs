@@ -1,6 +1,6 @@
 //! Reading and altering the configurations of topics, brokers and groups.
 
-pub use chronik_config::ConfigSource;
+pub use chronik_config::{ConfigKind, ConfigSource};
 use std::collections::BTreeMap;
 
 use kafka_protocol::error::ResponseError;
@@ -70,30 +70,6 @@ pub struct ConfigEntry {
     pub documentation: Option<String>,
     /// Where the value can come from, in order of precedence: key, value, source.
     pub synonyms: Vec<(String, Option<String>, ConfigSource)>,
-}
-
-/// The type of a configuration value (KIP-569).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(i8)]
-pub enum ConfigKind {
-    /// true or false.
-    Boolean = 1,
-    /// Text.
-    String = 2,
-    /// 32-bit integer.
-    Int = 3,
-    /// 16-bit integer.
-    Short = 4,
-    /// 64-bit integer.
-    Long = 5,
-    /// Floating point.
-    Double = 6,
-    /// Comma-separated list.
-    List = 7,
-    /// Class name.
-    Class = 8,
-    /// A secret, which clients never see.
-    Password = 9,
 }
 
 impl ConfigChange {

@@ -6,8 +6,9 @@ use super::definitions::{
     DEFINITIONS, EXTENSIONS, MAX_MESSAGE_BYTES, MIN_INSYNC_REPLICAS, RETENTION_BYTES, RETENTION_MS,
 };
 use super::in_force::is_compacted_topic;
-use super::kinds::{ConfigType, Definition, Effect};
+use super::kinds::{Definition, Effect};
 use crate::image::Topic;
+use chronik_config::ConfigKind;
 pub use chronik_config::ConfigSource;
 
 /// The name of a setting, its value, and where it has that.
@@ -25,7 +26,7 @@ pub struct ConfigEntry {
     /// Where it can come from, the first being in force.
     pub synonyms: Vec<Synonym>,
     /// Its type.
-    pub kind: ConfigType,
+    pub kind: ConfigKind,
     /// What it does.
     pub documentation: &'static str,
     /// Whether it matters for this topic.

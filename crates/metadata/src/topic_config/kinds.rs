@@ -1,25 +1,9 @@
 //! What a setting can be: its type, its valid values, and on which topics it acts.
 
+use chronik_config::ConfigKind;
+
 /// The most racks with read replicas of one topic. A leader sends every record to each of them.
 const MAX_RACKS: usize = 8;
-
-/// The type of a setting, numbered as in `DescribeConfigs` (KIP-569).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(i8)]
-pub enum ConfigType {
-    /// true or false.
-    Boolean = 1,
-    /// Text.
-    String = 2,
-    /// 32 bits.
-    Int = 3,
-    /// 64 bits.
-    Long = 5,
-    /// Floating point.
-    Double = 6,
-    /// Comma-separated texts.
-    List = 7,
-}
 
 /// The effect of an accepted setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,7 +91,7 @@ fn is_replica(text: &str) -> bool {
 /// One setting.
 pub(super) struct Definition {
     pub(super) name: &'static str,
-    pub(super) kind: ConfigType,
+    pub(super) kind: ConfigKind,
     pub(super) accepts: Accepts,
     /// The value of topics that do not set it, unless the node's configuration has another.
     pub(super) default: &'static str,
@@ -120,7 +104,7 @@ pub(super) struct Definition {
 }
 
 impl Definition {
-    const fn new(name: &'static str, kind: ConfigType, accepts: Accepts, default: &'static str) -> Self {
+    const fn new(name: &'static str, kind: ConfigKind, accepts: Accepts, default: &'static str) -> Self {
         let (effect, documentation) = (Effect::Changes, "");
         Self {
             name,
@@ -135,28 +119,28 @@ impl Definition {
     }
 
     pub(super) const fn int(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
-        Self::new(name, ConfigType::Int, accepts, default)
+        Self::new(name, ConfigKind::Int, accepts, default)
     }
 
     pub(super) const fn long(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
-        Self::new(name, ConfigType::Long, accepts, default)
+        Self::new(name, ConfigKind::Long, accepts, default)
     }
 
     pub(super) const fn double(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
-        Self::new(name, ConfigType::Double, accepts, default)
+        Self::new(name, ConfigKind::Double, accepts, default)
     }
 
     pub(super) const fn string(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
-        Self::new(name, ConfigType::String, accepts, default)
+        Self::new(name, ConfigKind::String, accepts, default)
     }
 
     pub(super) const fn list(name: &'static str, accepts: Accepts, default: &'static str) -> Self {
-        Self::new(name, ConfigType::List, accepts, default)
+        Self::new(name, ConfigKind::List, accepts, default)
     }
 
     /// A switch that is off unless it is set.
     pub(super) const fn boolean(name: &'static str) -> Self {
-        Self::new(name, ConfigType::Boolean, Accepts::Boolean, "false")
+        Self::new(name, ConfigKind::Boolean, Accepts::Boolean, "false")
     }
 
     pub(super) const fn of_brokers(self, name: &'static str) -> Self {

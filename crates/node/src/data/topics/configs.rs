@@ -13,7 +13,7 @@ use crate::base::errors::failure;
 use crate::data::group_config::{self, dead_letter_rights};
 use chronik_history::Consequences;
 use chronik_kafka::backend::{
-    AlterConfig, ConfigChange, ConfigEntry, ConfigKind, ConfigResource, ConfigSource, Failure, Identity,
+    AlterConfig, ConfigChange, ConfigEntry, ConfigResource, ConfigSource, Failure, Identity,
 };
 use chronik_kafka::telemetry::{changed_subscription, describe_subscription};
 use chronik_metadata::{BrokerId, Command, MetadataImage, Outcome, THROTTLES, Topic, describe_defaults};
@@ -197,14 +197,6 @@ impl Topics {
 }
 
 fn topic_config(entry: chronik_metadata::ConfigEntry) -> ConfigEntry {
-    let kind = match entry.kind {
-        chronik_metadata::ConfigType::Boolean => ConfigKind::Boolean,
-        chronik_metadata::ConfigType::String => ConfigKind::String,
-        chronik_metadata::ConfigType::Int => ConfigKind::Int,
-        chronik_metadata::ConfigType::Long => ConfigKind::Long,
-        chronik_metadata::ConfigType::Double => ConfigKind::Double,
-        chronik_metadata::ConfigType::List => ConfigKind::List,
-    };
     let synonyms = entry.synonyms.into_iter();
     ConfigEntry {
         name: entry.name.to_owned(),
@@ -212,7 +204,7 @@ fn topic_config(entry: chronik_metadata::ConfigEntry) -> ConfigEntry {
         read_only: false,
         sensitive: false,
         source: entry.source,
-        kind,
+        kind: entry.kind,
         documentation: Some(entry.documentation.to_owned()),
         synonyms: synonyms.map(|(name, value, of)| (name.to_owned(), Some(value), of)).collect(),
     }
