@@ -291,8 +291,6 @@ impl MetadataLog {
 
     /// Returns the Raft group of partition `index` of the topic, if it exists.
     pub fn group_of(&self, topic: &str, index: i32) -> Option<GroupId> {
-        let image = self.image();
-        let partition = image.topic(topic)?.partitions.get(usize::try_from(index).ok()?)?.group;
-        Some(partition)
+        self.image().group_of(topic, index)
     }
 }

@@ -461,6 +461,11 @@ impl MetadataImage {
             .map(|p| p.group)
     }
 
+    /// The Raft group of a topic's partition.
+    pub fn group_of(&self, topic: &str, index: i32) -> Option<GroupId> {
+        Some(self.topic(topic)?.partitions.get(usize::try_from(index).ok()?)?.group)
+    }
+
     /// The partitions of all topics.
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> {
         self.topics().flat_map(|topic| &topic.partitions)

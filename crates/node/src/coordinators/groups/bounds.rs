@@ -29,7 +29,7 @@ impl ConsumerGroups {
     ) -> PartitionStates {
         let offsets = groups.into_iter().flat_map(|g| &g.offsets);
         let at: BTreeSet<(GroupId, i64)> =
-            offsets.filter_map(|(topic, p, offset)| Some((raft_group(image, topic, *p)?, *offset))).collect();
+            offsets.filter_map(|(topic, p, offset)| Some((image.group_of(topic, *p)?, *offset))).collect();
         let read: Vec<GroupId> = at.iter().map(|(group, _)| *group).collect();
         let (bounds, _unknown) = self.gather_bounds(&read, requests::Bounds, Timeouts::ONCE).await.split();
         let is_behind = |(group, offset): &(GroupId, i64)| {
@@ -71,8 +71,4 @@ impl ConsumerGroups {
         });
         here.collect()
     }
-}
-
-pub(super) fn raft_group(image: &MetadataImage, topic: &str, partition: i32) -> Option<GroupId> {
-    Some(image.topic(topic)?.partitions.get(usize::try_from(partition).ok()?)?.group)
 }

@@ -14,7 +14,6 @@ use chronik_history::{Consequences, ExactChange};
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_util::units::count;
 
-use super::bounds::raft_group;
 use super::offsets::{Bounds, unread};
 use super::queries::{UNTIL_READY, require_empty};
 use super::requests::{Delete, FetchOffsets, Offsets, RevertOffsets, SetStartOffsets};
@@ -263,12 +262,11 @@ impl ConsumerGroups {
         image: &MetadataImage,
         partitions: Vec<(&'t str, i32)>,
     ) -> BTreeMap<(&'t str, i32), Bounds> {
-        let groups: Vec<_> =
-            partitions.iter().filter_map(|(topic, p)| raft_group(image, topic, *p)).collect();
+        let groups: Vec<_> = partitions.iter().filter_map(|(topic, p)| image.group_of(topic, *p)).collect();
         let (bounds, _unknown) = self.confirmed_bounds(&groups, Timeouts::DEFAULT).await.split();
         partitions
             .into_iter()
-            .filter_map(|at| Some((at, *bounds.get(&raft_group(image, at.0, at.1)?)?)))
+            .filter_map(|at| Some((at, *bounds.get(&image.group_of(at.0, at.1)?)?)))
             .collect()
     }
 

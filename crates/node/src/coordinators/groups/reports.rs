@@ -16,7 +16,7 @@ use chronik_status::consumers::{Assessment, Gravity};
 use chronik_util::nearest;
 
 use super::assessments::{find_stuck, unpaused};
-use super::bounds::{PartitionStates, raft_group};
+use super::bounds::PartitionStates;
 use super::offsets::{lags, stuck_on, unread};
 use super::queries::no_coordinator;
 use super::requests::ListIn;
@@ -197,7 +197,7 @@ fn partitions(
     let readers: HashMap<(&str, i32), &String> =
         assigned.map(|((topic, partition), member)| ((topic.as_str(), *partition), member)).collect();
     let shown = report.offsets.iter().enumerate().map(|(index, (topic, partition, committed))| {
-        let group = raft_group(image, topic, *partition);
+        let group = image.group_of(topic, *partition);
         let bounds = group.and_then(|group| states.bounds.get(&group));
         let high_watermark = bounds.map(|b| b.high_watermark);
         // A group without members that has already lost records will not read the next ones either: no warning is needed.

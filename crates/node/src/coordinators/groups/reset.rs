@@ -11,7 +11,6 @@ use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
 
 use super::ConsumerGroups;
-use super::bounds::raft_group;
 use super::offsets::{Destination, destination, unread};
 use crate::base::caller::Caller;
 use crate::base::errors::{
@@ -149,9 +148,7 @@ pub(super) fn selection(
     let committed: BTreeMap<(&str, i32), i64> =
         offsets.iter().map(|(topic, p, offset)| ((topic.as_str(), *p), *offset)).collect();
     let requested: Vec<(&str, i32)> = match (topics, partitions) {
-        (None, None) => {
-            committed.keys().copied().filter(|(t, p)| raft_group(image, t, *p).is_some()).collect()
-        }
+        (None, None) => committed.keys().copied().filter(|(t, p)| image.group_of(t, *p).is_some()).collect(),
         (Some([topic]), Some(partitions)) => partitions.iter().map(|p| (topic.as_str(), *p)).collect(),
         (_, Some(_)) => {
             let detail = "partitions can be specified only with exactly one topic";

@@ -24,7 +24,6 @@ use tokio::time::Instant;
 
 use super::ranges::{self, discard_cause};
 use crate::coordinators::groups::ConsumerGroups;
-use crate::coordinators::groups::bounds::raft_group;
 use crate::coordinators::groups::requests::Share;
 use crate::data::group_config::{auto_offset, share_policy, share_settings};
 
@@ -171,9 +170,7 @@ impl ConsumerGroups {
         let image = self.context.metadata.image();
         let groups: BTreeMap<usize, _> = (0..)
             .zip(&actions)
-            .filter_map(|(index, (_, topic, partition, _))| {
-                Some((index, raft_group(&image, topic, *partition)?))
-            })
+            .filter_map(|(index, (_, topic, partition, _))| Some((index, image.group_of(topic, *partition)?)))
             .collect();
         let task = |index: usize| {
             let (group, .., action) = &actions[index];

@@ -15,7 +15,6 @@ use chronik_util::units::count;
 use super::leader::{Action, ShareReply, ShareStatus};
 use crate::base::errors::{ServiceError, leaderless};
 use crate::coordinators::groups::ConsumerGroups;
-use crate::coordinators::groups::bounds::raft_group;
 use crate::coordinators::groups::offsets::stuck_on;
 
 /// The most ranges in flight in the description of a group. Its partitions get equal parts, and at least one.
@@ -42,7 +41,7 @@ impl ConsumerGroups {
         let mut actions = Vec::new();
         for report in &mut reports {
             for partitions in [&mut report.share_partitions, &mut report.added_partitions] {
-                partitions.retain(|(topic, partition)| raft_group(&image, topic, *partition).is_some());
+                partitions.retain(|(topic, partition)| image.group_of(topic, *partition).is_some());
             }
             let ranges = (max_in_flight / report.share_partitions.len().max(1)).max(1);
             for (topic, partition) in report.share_partitions.iter().chain(&report.added_partitions) {
