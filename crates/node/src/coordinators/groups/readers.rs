@@ -7,8 +7,8 @@ use super::ConsumerGroups;
 use super::requests::Readers;
 
 impl ConsumerGroups {
-    /// The groups that the positions select, sorted by name. Those of a coordinator that does not respond, or that has an
-    /// older version, are missing.
+    /// The groups that the positions select, sorted by name. Those of a coordinator that does not respond
+    /// are missing.
     pub(super) async fn readers(&self, positions: Vec<Position>) -> Vec<Reader> {
         if positions.is_empty() {
             return Vec::new();

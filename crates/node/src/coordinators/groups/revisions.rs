@@ -42,7 +42,7 @@ pub enum OffsetsCall {
     Set(Vec<Offset>),
     /// Delete the group.
     Delete,
-    /// Delete the offsets of one topic. Nodes below feature level 19 do not understand this request.
+    /// Delete the offsets of one topic.
     DeleteTopic { topic: String, dry_run: bool },
     /// Restore the earlier offsets, unless one has changed since.
     Revert { revision: OffsetsRevision, dry_run: bool },

@@ -39,12 +39,12 @@ impl LeaderCall for ShareStateCall {}
 pub(super) enum Operation {
     Describe,
     Initialize,
-    /// Like `Describe`, with the whole state. Needs feature level 19.
+    /// Like `Describe`, with the whole state.
     Export,
     Import {
         start_offset: i64,
     },
-    /// Imports an encoded state, in which the offsets from `end` on count as new. Needs feature level 19.
+    /// Imports an encoded state, in which the offsets from `end` on count as new.
     ImportState {
         state: RecordBytes,
         end: i64,
