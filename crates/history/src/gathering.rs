@@ -259,7 +259,7 @@ impl Gathered {
 
 /// Describes the change for people. `what` is one partition or a number of them.
 fn message(kind: EventKind, what: &str, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
-    let [lost, has] = [from, to].map(|ids| named_nodes(&Vec::from_iter(ids.iter().copied())));
+    let [lost, has] = [from, to].map(|ids| named_nodes(&ids.iter().copied().collect::<Vec<_>>()));
     match kind {
         EventKind::LeaderLost => format!("{what}: no leader after losing {lost}"),
         EventKind::LeaderChanged if from == to => format!("{what}: {has} elected again"),

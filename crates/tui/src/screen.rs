@@ -8,7 +8,7 @@ use ratatui::style::{Color, Modifier, Style};
 use strum::IntoEnumIterator;
 
 use crate::details::{self, Detail};
-use crate::draw::layout::{Band, Column, column, layout, least_rows, renamed, whole};
+use crate::draw::layout::{Band, Column, layout, least_rows, renamed, whole};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::table::{Table, row_at};

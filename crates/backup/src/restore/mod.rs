@@ -193,8 +193,7 @@ impl Archive {
             }
             let leaders_check = !accept_loss && begun.is_none() && self.stops_at_gaps();
             let depth = if leaders_check && !dry_run { Depth::Listing } else { Depth::Records };
-            let planned =
-                self.plan_topic(&search, from, partitions, goal, depth).await?;
+            let planned = self.plan_topic(&search, from, partitions, goal, depth).await?;
             let losses: Vec<_> = planned.losses.iter().filter_map(|loss| loss.warning.clone()).collect();
             // A topic whose restore has finished needs no further acceptance.
             let is_finished = begun.is_some_and(|it| it.partitions.iter().all(|it| it.restoring.is_none()));
