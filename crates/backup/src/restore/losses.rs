@@ -14,7 +14,7 @@ use chronik_metadata::{Command, Restoring, SAFEGUARD_LEVEL, is_tiered};
 use chronik_raft::GroupId;
 use futures::{StreamExt, TryStreamExt, stream};
 
-use super::{AT_ONCE, Goal, TIMEOUT, lost};
+use super::{AT_ONCE, Goal, TIMEOUT};
 use crate::Archive;
 use crate::live_log::{ArchivedOffsets, LeaderLog};
 use crate::transactions::Plan;
