@@ -14,6 +14,7 @@ use super::errors::ServiceError;
 pub struct AclView {
     authorizer: Arc<Authorizer>,
     principal: Arc<str>,
+    /// The id of the API key that the caller has presented.
     /// The id of the caller's key.
     pub key_id: Arc<str>,
     address: IpAddr,
