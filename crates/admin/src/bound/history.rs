@@ -223,10 +223,9 @@ pub(crate) fn require_object(caller: &Caller, object: &str) -> Result<(), Servic
     match Object::from(object) {
         Object::Topic(topic) | Object::Partition(topic, _) => view.require(Describe, Topic, &topic),
         Object::Group(group) => view.require(Describe, Group, &group),
+        Object::Cluster => Ok(()),
         // A name without a kind.
-        Object::Other(_)
-            if !object.contains(' ') && !is_visible(object) && object.parse::<i32>().is_err() =>
-        {
+        _ if !object.contains(' ') && !is_visible(object) && object.parse::<i32>().is_err() => {
             view.require(Describe, Topic, partition_named(object).map_or(object, |it| it.0))
         }
         _ => Ok(()),
@@ -335,5 +334,12 @@ mod tests {
         ] {
             assert_eq!(shown(&entry), None, "{entry}");
         }
+    }
+
+    #[test]
+    fn the_timeline_of_a_hidden_name_is_denied_even_if_it_is_a_word_of_quotas() {
+        let caller = Caller { view: Some(view()), ..Caller::node() };
+        let is_allowed = |object| require_object(&caller, object).is_ok();
+        assert_eq!(["a.x", "cluster", "2", "secret", "ip"].map(is_allowed), [true, true, true, false, false]);
     }
 }
