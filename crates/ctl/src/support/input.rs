@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use chronik_metadata::{built_in, defaulted_by};
 use chronik_util::{input, text_file, units};
 use clap::ArgMatches;
@@ -92,6 +92,8 @@ fn number(text: &str) -> Result<f64> {
 pub fn password_file(path: &Path) -> Result<String> {
     let text = text_file::read(path)
         .map_err(|error| anyhow!("{} cannot be read: {}", path.display(), text_file::explain(&error)))?;
+    // SASL PLAIN cannot carry such a password.
+    ensure!(!text.contains('\0'), "{} contains a NUL character; save the file as UTF-8", path.display());
     Ok(text.trim_end_matches(['\r', '\n']).to_owned())
 }
 
@@ -146,6 +148,14 @@ pub(crate) fn topic_partition(text: &str) -> Result<(String, i32)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_password_in_utf_16_without_a_byte_order_mark_is_rejected() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, b"p\0w\0").unwrap();
+        let error = password_file(file.path()).unwrap_err().to_string();
+        assert!(error.ends_with("contains a NUL character; save the file as UTF-8"), "{error}");
+    }
 
     #[test]
     fn settings_become_what_a_node_accepts() {
