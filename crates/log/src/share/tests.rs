@@ -361,6 +361,8 @@ fn the_new_state_version_is_written_only_after_a_share_entry() {
 #[test]
 fn the_layout_of_an_entry_is_stable() {
     let mut queue = Queue::new(10, 10);
+    // The discard that gives the list its id would write the whole state.
+    queue.group().state.discarded.id = Some(0);
     queue.fetch("a", 10, false);
     for (offsets, action) in [(0..2, Accept), (2..3, Accept), (3..4, Release), (4..5, Reject)] {
         queue.ack("a", offsets, action).unwrap();

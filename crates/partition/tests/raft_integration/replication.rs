@@ -158,9 +158,12 @@ async fn a_stream_of_a_stranger_is_refused() {
             ("chronik-class", "bulk"),
             ("chronik-protocol", protocol.as_str()),
         ];
+        let mut checksum = 0_u32;
         for (key, value) in fields {
             request.metadata_mut().insert(key, value.parse().unwrap());
+            checksum = checksum.wrapping_add(crc32c::crc32c(format!("{key}{value}").as_bytes()));
         }
+        request.metadata_mut().insert("chronik-checksum", checksum.into());
         client.link(request).await.map(drop).map_err(|status| status.message().to_owned())
     };
     assert!(open("another", "2", "1").await.unwrap_err().contains("belongs to cluster test"));

@@ -308,8 +308,10 @@ mod tests {
 
     #[test]
     fn settings_without_an_owner_work_and_are_reported_until_one_principal_has_all_rights() {
+        // Version 2.4 stored the settings like this.
         let mut c = Cluster::at_level(15);
-        c.set("root", TOPIC, Some("dlq.a")).unwrap();
+        let changes = [(TOPIC.to_owned(), Some("dlq.a".to_owned()))].into();
+        c.0.apply(Command::AlterGroupConfig { group: "workers".to_owned(), changes }).unwrap();
         assert_eq!((c.owner(), c.decide(|rules| rules.denial("workers", ["jobs"]))), (None, None));
         c.allow("alice", Operation::AlterConfigs, "workers");
         c.allow("bob", Operation::All, "dlq.a");

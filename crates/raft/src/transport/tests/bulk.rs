@@ -82,7 +82,9 @@ async fn a_link_opens_a_direct_stream_also_after_a_rejection() {
     respond(retired(MY_DIRECTORY)).await;
     assert_eq!(next(&mut events).await, Some(LinkEvent::Retired("node 1 was removed".into())));
 
-    let (_, mut requests) = stream::split(respond(opening::with_headers(service::said("", None))).await, ME);
+    let accepted = respond(opening::with_headers(service::said("", None))).await;
+    let (receipts, mut requests) = stream::split(accepted, ME);
+    tokio::spawn(receipts.run(futures::stream::pending()));
     is_up(&mut events).await;
     link.notify(0, question());
     assert_eq!(requests.next().await.unwrap().unwrap().envelopes[0].body, Some(question()));
