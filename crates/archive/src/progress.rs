@@ -43,7 +43,7 @@ pub struct Offsets {
     pub log_start: i64,
     /// The first offset on the disks.
     pub local_start: i64,
-    /// The offset below which the log is cleaned; 0 if compacted copies cannot be written yet.
+    /// The offset below which the log is cleaned.
     pub cleaned: i64,
 }
 

@@ -229,9 +229,11 @@ finding_codes! {
     /// `chronikctl link describe LINK` shows the cause. Replace credentials with `chronikctl link alter`.
     LinkFailing: Warning, NodeReports, CodeOnly;
     /// The source's log no longer continues the copy, or a restored copy may lack abort markers, so a partition
-    /// is [stopped](../setup/migration.md#faults).
+    /// is [stopped](../setup/migration.md#faults). Or its topic is
+    /// [protected only at the source](../data/backup.md#protected-topics).
     ///
-    /// Delete the topic here to copy it again, or promote it with `--force`.
+    /// Delete the topic here to copy it again, or promote it with `--force`. For a protected topic, secure this cluster or
+    /// accept the exposure.
     LinkStopped: Warning, Local, CodeOnly;
     /// The source deleted records before they were copied. The link continues at the source's log start.
     ///
