@@ -151,7 +151,7 @@ fn an_absent_broker_changes_only_its_levels_on_the_way_to_the_serving_level() {
     for id in [2, 3] {
         expected.get_mut(&id).unwrap().levels = range(1, MIN_SERVING_LEVEL);
     }
-    // The commands are determined anew after each one, as after a crash.
+    // The commands are computed again after each one, as after a crash.
     while let Some(command) = image.commands_for_serving_level().into_iter().next() {
         assert_eq!(level_of(&command), FIRST_LEVEL, "every release can apply it");
         image.apply(command).unwrap();

@@ -140,11 +140,15 @@ async fn a_further_dashboard_gets_the_state_of_the_others_without_waiting_for_th
     let served = Served::start("").await;
     let mut first = Reader::open(&served, WATCH).await;
     assert_eq!(first.next().await.name, "snapshot");
-    let mut second = Reader::open(&served, WATCH).await;
-    let opened_ms = now_ms();
-    let Message { name, data, .. } = second.next().await;
-    assert_eq!(name, "snapshot");
-    assert!(data["taken_at_ms"].as_i64().unwrap() <= opened_ms);
+    // A refresh can fall between the opening and the first message, so one attempt proves nothing.
+    super::until("a dashboard gets a state from before its opening", async || {
+        let mut further = Reader::open(&served, WATCH).await;
+        let opened_ms = now_ms();
+        let Message { name, data, .. } = further.next().await;
+        assert_eq!(name, "snapshot");
+        data["taken_at_ms"].as_i64().unwrap() <= opened_ms
+    })
+    .await;
 }
 
 #[tokio::test]
