@@ -113,12 +113,13 @@ def test_a_lost_node_shows_in_the_numbers(fresh_cluster, topic):
     lost, *alive = fresh_cluster.nodes
     lost.kill()
 
-    def errors():
-        return sum(value(node, "chronik_raft_rpc_errors_total", peer=str(lost.id)) for node in alive)
+    def errors(node):
+        return value(node, "chronik_raft_rpc_errors_total", peer=str(lost.id))
 
     for node in alive:
         until(lambda: value(node, "chronik_partitions_under_replicated") > 0, f"{node} misses a replica")
         until(lambda: value(node, "chronik_partitions_leaderless") == 0, f"{node} knows all leaders")
-    before = errors()
-    clients.KCAT.produce(fresh_cluster, topic, [(None, "more")])
-    until(lambda: errors() > before, "Raft messages to the lost node fail")
+    # Without any load, and also on a node that leads nothing.
+    for node in alive:
+        before = errors(node)
+        until(lambda: errors(node) > before + 1, f"{node} keeps counting errors of the lost node")

@@ -166,7 +166,7 @@ groups:
           next: "chronikctl health; start the group's consumers, raise retention.ms of the topic, or delete the group if it is unused"
 
       - alert: ChronikPeerUnreachable
-        expr: sum by (instance, peer) (rate(chronik_raft_rpc_errors_total[5m])) > 1
+        expr: sum by (instance, peer) (rate(chronik_raft_rpc_errors_total[5m])) > 0.25
         for: 5m
         labels:
           severity: warning

@@ -161,7 +161,8 @@ families! {
         "Round-trip time of Raft messages to a peer, in milliseconds; the peer responds to log \
          entries once they are on its disk";
     RPC_ERRORS: Counter "chronik_raft_rpc_errors_total" ["peer"],
-        "Raft messages that failed because the peer was not connected, rejected them, or disconnected before responding";
+        "Failed attempts to connect to a peer, and Raft messages that failed because the \
+         peer was not connected, rejected them, or disconnected before responding";
     CORRUPT_MESSAGES: Counter "chronik_raft_corrupt_messages_total" ["peer"],
         "Messages from a peer that this node rejected because they were malformed or did not match their checksum";
     RACK_TRAFFIC: Counter "chronik_rack_traffic_bytes_total" ["kind", "from_rack", "to_rack"],

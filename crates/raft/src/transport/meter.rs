@@ -26,7 +26,7 @@ impl RpcMeter {
         self.latency.record(after);
     }
 
-    /// Records that a call could not be sent, was rejected, or lost its connection.
+    /// Records that a call could not be sent, was rejected, or lost its connection, or that an attempt to connect failed.
     pub(super) fn failed(&self) {
         self.errors.fetch_add(1, Ordering::Relaxed);
     }
@@ -53,7 +53,7 @@ impl RpcMeter {
         self.latency.snapshot()
     }
 
-    /// The number of calls without a usable response.
+    /// The number of calls without a usable response, and of failed attempts to connect.
     pub fn errors(&self) -> u64 {
         self.errors.load(Ordering::Relaxed)
     }

@@ -370,6 +370,19 @@ async fn responses_and_failures_of_rafts_messages_are_counted_and_no_others() {
 }
 
 #[tokio::test]
+async fn the_errors_of_an_unreachable_peer_rise_although_nothing_is_sent_to_it() {
+    let (peers, _) = peers();
+    peers.connect(PEER, &both_ports(&closed_port().await));
+    let meter = peers.meter(PEER);
+    soon("repeated attempts of both links are counted", async {
+        while meter.errors() < 4 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_peer_that_moved_is_found_at_its_new_address() {
     let (old_address, mut opened) = Puppet::listen(Manner::Mute).await;
     let (peers, events) = peers();

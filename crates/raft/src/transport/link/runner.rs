@@ -60,6 +60,8 @@ impl Runner {
                     stall_limit = if has_stalled { stall_limit.saturating_mul(2) } else { STALL_INTERVALS };
                 }
                 Err(e) => {
+                    // Groups send nothing to a peer that is known to be down, so only this shows that it still is.
+                    self.meter.failed();
                     self.report_error(&e);
                     self.shared.lock().wrong_response =
                         (e.kind == ErrorKind::WrongResponse).then(|| e.what.clone());
