@@ -15,7 +15,8 @@ use std::ops::Deref;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::v1::{
-    AuditEntry, ChangeRequest, ChangedValue, DESTRUCTIVE_HEADER, Hazard, Hazards, Object, UNDO_HEADER,
+    AuditAction, AuditEntry, ChangeRequest, ChangedValue, DESTRUCTIVE_HEADER, Hazard, Hazards, Object,
+    UNDO_HEADER,
 };
 use chronik_admin_types::{OperationView, Problem};
 use chronik_history::{Consequences, ExactChange, Note};
@@ -50,7 +51,7 @@ pub(crate) fn new_value(name: impl Into<String>, value: String) -> ChangedValue 
 /// The [`Call`] of a change.
 pub(crate) struct ChangeCall {
     call: Call,
-    action: &'static str,
+    action: AuditAction,
     reason: String,
     pub dry_run: bool,
     /// Receives the hazards and the exact values from the service that makes the change.
@@ -66,7 +67,7 @@ impl Deref for ChangeCall {
 }
 
 impl ChangeCall {
-    pub(crate) fn new(call: Call, action: &'static str, request: &dyn ChangeRequest) -> Self {
+    pub(crate) fn new(call: Call, action: AuditAction, request: &dyn ChangeRequest) -> Self {
         let reason = request.reason().unwrap_or_default().to_owned();
         Self { call, action, reason, dry_run: request.dry_run(), consequences: Consequences::default() }
     }
@@ -88,12 +89,12 @@ impl ChangeCall {
     }
 
     /// Like [`Self::audit`], for a request whose content decides the action.
-    pub(crate) fn audit_as(&self, action: &str, object: Object) -> Audit<'_> {
+    pub(crate) fn audit_as(&self, action: AuditAction, object: Object) -> Audit<'_> {
         let entry = AuditEntry {
             key_id: self.caller.key_id.clone(),
             key_name: self.caller.key_name.clone(),
             host: self.caller.host.clone(),
-            action: action.to_owned(),
+            action: action.name.to_owned(),
             object,
             dry_run: self.dry_run,
             reason: self.reason.clone(),

@@ -98,7 +98,7 @@ impl Route {
         P: Parameters<N> + 'static,
         F: Future<Output = Result<Audited<T>, ApiError>> + Send + 'static,
     {
-        let action = endpoint.action().name;
+        let action = endpoint.action();
         Self::json_with_body(endpoint).raw(move |call, parameters: P, body| async move {
             let request: Q = body::read(&call.declaration, body).await?;
             let call = ChangeCall::new(call, action, &request);

@@ -32,7 +32,7 @@ async fn alter(
 ) -> Result<Audited<SettingsReport>, ApiError> {
     let scope = request.node_id.map_or(Object::AllNodes, Object::Node);
     let sets_values = request.settings.values().any(Option::is_some);
-    let audit = if sets_values { call.audit(scope) } else { call.audit_as(UNSET_SETTINGS.name, scope) };
+    let audit = if sets_values { call.audit(scope) } else { call.audit_as(UNSET_SETTINGS, scope) };
     let change =
         node_settings::alter_with_effect(&call.context, &call.topic_changes, request, &call.consequences);
     // The response has the exact values, so other changes of the same node are left out of the entry.

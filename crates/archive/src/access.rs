@@ -40,31 +40,6 @@ pub fn changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<Command>
     commands.into_iter().flatten().filter(does_something).collect()
 }
 
-/// The action and the object of each change that one of these commands makes, for the audit log.
-pub fn audited(own: &MetadataImage, command: &Command) -> BTreeSet<(&'static str, String)> {
-    let of_user = |change: &UserChange| match change {
-        UserChange::Set { user, .. } if own.users().contains_key(user) => {
-            ("user.password", format!("user {user}"))
-        }
-        UserChange::Set { user, .. } => ("user.create", format!("user {user}")),
-        UserChange::Remove { user, .. } => ("user.delete", format!("user {user}")),
-    };
-    match command {
-        Command::AlterUsers { changes, .. } => changes.iter().map(of_user).collect(),
-        Command::CreateAcls { bindings } => {
-            bindings.iter().map(|acl| ("acl.create", acl.to_string())).collect()
-        }
-        Command::DeleteAcls { bindings } => {
-            bindings.iter().map(|acl| ("acl.delete", acl.to_string())).collect()
-        }
-        Command::AlterQuotas { changes } => {
-            changes.iter().map(|one| ("quota.set", one.entity.to_string())).collect()
-        }
-        Command::AlterGroupConfig { group, .. } => [("group.alter", format!("group {group}"))].into(),
-        _ => BTreeSet::new(),
-    }
-}
-
 fn user_changes(own: &MetadataImage, theirs: &Settings, way: Way) -> Vec<UserChange> {
     let nothing = Credentials::new();
     let mut changes = Vec::new();

@@ -5,7 +5,7 @@ use std::ops::{ControlFlow, Deref};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use chronik_admin_types::v1::{AuditEntry, Event, EventKind, Hazards, Object, audit_action};
+use chronik_admin_types::v1::{ABORT_TRANSACTION, AuditEntry, Event, Hazards, Object, audit_action};
 use chronik_log::{BatchBuilder, RecordSet, batches};
 use serde::{Deserialize, Serialize};
 
@@ -171,24 +171,10 @@ fn happened(change: &AuditEntry) -> Option<Event> {
     if !is_made(change) || change.times.is_some() {
         return None;
     }
-    let kind = match change.action.as_str() {
-        "topic.create" | "topic.undelete" => EventKind::TopicCreated,
-        "topic.delete" => EventKind::TopicDeleted,
-        "topic.alter" => EventKind::TopicAltered,
-        "node.drain" => EventKind::NodeDrained,
-        "node.undrain" => EventKind::NodeUndrained,
-        "key.create" => EventKind::KeyCreated,
-        "key.revoke" => EventKind::KeyRevoked,
-        action if ["user.", "quota.", "acl."].iter().any(|kind| action.starts_with(kind)) => {
-            EventKind::AccessChanged
-        }
-        action if action.starts_with("group.") => EventKind::GroupAltered,
-        _ => return None,
-    };
     Some(Event {
         id: change.id.clone(),
         at_ms: change.at_ms,
-        kind,
+        kind: change.event_kind()?,
         object: change.object.clone(),
         message: sentence(change),
         by: change.by().map(str::to_owned),
@@ -198,22 +184,13 @@ fn happened(change: &AuditEntry) -> Option<Event> {
 
 /// Describes a change for people: `topic orders updated: partitions 12 → 24`.
 pub fn sentence(change: &AuditEntry) -> String {
-    let phrase = audit_action(&change.action).and_then(|action| action.phrase);
-    let done = match (change.action.as_str(), phrase) {
-        // Kafka's clients name a partition, and not the transaction.
-        ("transaction.abort", _) if matches!(change.object, Object::Partition(..)) => {
-            "had a transaction aborted"
-        }
-        (_, Some(phrase)) => phrase,
-        (action, None) => match action.rsplit('.').next().unwrap_or_default() {
-            "create" => "created",
-            "delete" => "deleted",
-            "undelete" => "undeleted",
-            "alter" | "set" => "updated",
-            "unset" => "reset",
-            "revoke" => "revoked",
-            _ => action,
-        },
+    // Kafka's clients name a partition, and not the transaction.
+    let done = if change.has_action(&[ABORT_TRANSACTION.action()])
+        && matches!(change.object, Object::Partition(..))
+    {
+        "had a transaction aborted"
+    } else {
+        audit_action(&change.action).map_or(change.action.as_str(), |action| action.phrase)
     };
     let values = change.values_text();
     let colon = if values.is_empty() { "" } else { ": " };
@@ -272,7 +249,7 @@ pub fn read(stored: &[u8], mut visit: impl FnMut(Stored) -> ControlFlow<()>) -> 
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::v1::ChangedValue;
+    use chronik_admin_types::v1::{ChangedValue, EventKind};
 
     use super::*;
 

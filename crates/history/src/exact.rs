@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_admin_types::v1::Hazards;
+use chronik_admin_types::v1::{
+    ALTER_BROKER, ALTER_QUOTA, ALTER_SETTINGS, ALTER_TOPIC, AuditAction, CREATE_ACLS, DELETE_ACLS, Hazards,
+    RESET_OFFSETS, UNSET_SETTINGS,
+};
 use chronik_metadata::{Revision, Subject};
 use serde::{Deserialize, Deserializer, Serialize};
 use uuid::Uuid;
@@ -34,20 +37,22 @@ pub enum ExactChange {
 
 impl ExactChange {
     /// The audit action of the change that undoes this one; `None` if there are no values to restore.
-    pub fn undo_action(&self) -> Option<&'static str> {
+    pub fn undo_action(&self) -> Option<AuditAction> {
         match self {
             Self::Metadata(Revision { values, .. }) if values.is_empty() => None,
             Self::Metadata(Revision { subject, values })
             | Self::Destructive { revision: Revision { subject, values }, .. } => Some(match subject {
-                Subject::Topic { .. } => "topic.alter",
-                Subject::Brokers { .. } => "node.alter",
-                Subject::Nodes { .. } if values.iter().any(|value| value.old.is_some()) => "config.set",
-                Subject::Nodes { .. } => "config.unset",
-                Subject::Quota { .. } => "quota.set",
-                Subject::Acl { .. } if values.iter().any(|value| value.old.is_some()) => "acl.create",
-                Subject::Acl { .. } => "acl.delete",
+                Subject::Topic { .. } => ALTER_TOPIC.action(),
+                Subject::Brokers { .. } => ALTER_BROKER,
+                Subject::Nodes { .. } if values.iter().any(|value| value.old.is_some()) => {
+                    ALTER_SETTINGS.action()
+                }
+                Subject::Nodes { .. } => UNSET_SETTINGS,
+                Subject::Quota { .. } => ALTER_QUOTA.action(),
+                Subject::Acl { .. } if values.iter().any(|value| value.old.is_some()) => CREATE_ACLS.action(),
+                Subject::Acl { .. } => DELETE_ACLS.action(),
             }),
-            Self::Offsets(revision) => (!revision.topics.is_empty()).then_some("group.reset_offsets"),
+            Self::Offsets(revision) => (!revision.topics.is_empty()).then_some(RESET_OFFSETS.action()),
             Self::TooLarge | Self::Unknown => None,
         }
     }

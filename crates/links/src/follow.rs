@@ -11,7 +11,6 @@ use anyhow::anyhow;
 use chronik_acl::{Binding, Permission};
 use chronik_admin_types::ErrorCode::NodeUnavailable;
 use chronik_admin_types::v1::AuditEntry;
-use chronik_archive::access::audited;
 use chronik_cluster::now_ms;
 use chronik_link::omission::{Omission, Resource};
 use chronik_link::source::{Source, SourceError, SourceTopic, Topology, Which};
@@ -323,7 +322,7 @@ impl Links {
     ) -> Result<(), ServiceError> {
         let (principal, reason) = ("link".to_owned(), format!("copied by link {}", link.name));
         let entry = AuditEntry { principal, reason, ..AuditEntry::default() };
-        let notes = self.audit.note_each(&entry, audited(&self.context.metadata.image(), like));
+        let notes = self.audit.note_each(&entry, &self.context.metadata.image(), like);
         let result = self.propose(change).await;
         for note in notes {
             match &result {

@@ -27,7 +27,7 @@ pub const LIST_ACLS: Endpoint<(), Acls, 0> =
         ]);
 /// Creates ACL entries.
 pub const CREATE_ACLS: Endpoint<CreateAclsRequest, ChangedAcls, 0> =
-    Endpoint::change(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))], AuditAction::new("acl.create").undoable(), r#"{"acls": [{"principal": "User:alice", "host": "*", "permission": "allow", "operation": "read", "resource_type": "topic", "name": "orders", "pattern_type": "literal"}]}"#)
+    Endpoint::change(HttpMethod::Post, "/admin/v1/acls", Access::Admin, &[Resource::Acl(Scope::Body("acls"))], AuditAction::new("acl.create").phrase("created").undoable(), r#"{"acls": [{"principal": "User:alice", "host": "*", "permission": "allow", "operation": "read", "resource_type": "topic", "name": "orders", "pattern_type": "literal"}]}"#)
 .acl(AclRule::Cluster(Operation::Alter))
 .describe("acls", "Create ACL entries.")
 .statuses(&[201])
@@ -38,7 +38,7 @@ pub const DELETE_ACLS: Endpoint<DeleteAclsRequest, ChangedAcls, 0> = Endpoint::c
     "/admin/v1/acls",
     Access::Admin,
     &[Resource::Acl(Scope::Any)],
-    AuditAction::new("acl.delete").undoable(),
+    AuditAction::new("acl.delete").phrase("deleted").undoable(),
     r#"{"filters": [{"principal": "User:alice"}], "reason": "she has left"}"#,
 )
 .acl(AclRule::Cluster(Operation::Alter))

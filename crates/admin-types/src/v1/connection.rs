@@ -32,8 +32,11 @@ pub const LIST_CONNECTIONS: Endpoint<(), ConnectionList, 0> = Endpoint::read(
     LIMIT,
 ]);
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[AuditAction::new("subscription.alter").undo_alternative("use kafka-client-metrics")];
+/// The action of a Kafka client that changes a subscription to client metrics.
+pub const ALTER_SUBSCRIPTION: AuditAction =
+    AuditAction::new("subscription.alter").phrase("updated").undo_alternative("use kafka-client-metrics");
+
+pub(super) const ACTIONS: &[AuditAction] = &[ALTER_SUBSCRIPTION];
 
 /// `GET /admin/v1/connections`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]

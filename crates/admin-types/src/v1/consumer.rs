@@ -38,7 +38,7 @@ pub const DELETE_GROUP: Endpoint<DeleteGroupRequest, GroupAnswer> = Endpoint::ch
     "/admin/v1/groups/{group}",
     Access::Operator,
     &[Resource::Group(Scope::Path("group"))],
-    AuditAction::new("group.delete").hazard(Hazard::OffsetDeletion).undoable(),
+    AuditAction::new("group.delete").phrase("deleted").hazard(Hazard::OffsetDeletion).undoable(),
     r#"{"dry_run": true, "reason": "not needed any more"}"#,
 )
 .acl(AclRule::Group(Operation::Delete))

@@ -24,7 +24,7 @@ pub const ALTER_GROUP: Endpoint<AlterGroupRequest, AlteredGroup> = Endpoint::cha
     "/admin/v1/groups/{group}",
     Access::Operator,
     &[Resource::Group(Scope::Path("group")), Resource::Topic(Scope::Any)],
-    AuditAction::new("group.alter").undo_alternative("use chronikctl group alter"),
+    AuditAction::new("group.alter").phrase("updated").undo_alternative("use chronikctl group alter"),
     r#"{"config": {"share.retry.backoff.ms": "10000"}, "dry_run": true}"#,
 )
 .slow()

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::endpoint::change_requests;
-use super::{Access, AuditAction, Endpoint, HttpMethod, Resource, Right, Role, Scope};
+use super::{Access, AuditAction, Endpoint, EventKind, HttpMethod, Resource, Right, Role, Scope};
 
 /// Lists the API keys, including expired ones.
 pub const LIST_KEYS: Endpoint<(), KeyList, 0> =
@@ -18,7 +18,10 @@ pub const CREATE_KEY: Endpoint<NewKeyRequest, CreatedKey, 0> = Endpoint::change(
     "/admin/v1/keys",
     Access::Admin,
     &[Resource::Key(Scope::Body("name"))],
-    AuditAction::new("key.create").undo_alternative("use chronikctl key revoke"),
+    AuditAction::new("key.create")
+        .phrase("created")
+        .event(EventKind::KeyCreated)
+        .undo_alternative("use chronikctl key revoke"),
     r#"{"name": "the dashboard", "role": "read"}"#,
 )
 .describe("keys", "Create an API key; its secret is shown only once.")
@@ -30,7 +33,10 @@ pub const REVOKE_KEY: Endpoint<RevokeKeyRequest, KeyView> = Endpoint::change(
     "/admin/v1/keys/{id}",
     Access::Admin,
     &[Resource::Key(Scope::Path("id"))],
-    AuditAction::new("key.revoke").undo_alternative("use chronikctl key create"),
+    AuditAction::new("key.revoke")
+        .phrase("revoked")
+        .event(EventKind::KeyRevoked)
+        .undo_alternative("use chronikctl key create"),
     r#"{"reason": "its owner left"}"#,
 )
 .describe("keys", "Revoke an API key.")

@@ -24,7 +24,7 @@ pub const CREATE_LINK: Endpoint<NewLinkRequest, LinkAnswer, 0> = Endpoint::chang
     "/admin/v1/links",
     Access::AuditedAdmin,
     &[Resource::Link(Scope::Body("name")), Resource::Everything],
-    AuditAction::new("link.create"),
+    AuditAction::new("link.create").phrase("created"),
     r#"{"name": "old", "connection": {"bootstrap": ["old-kafka:9092"]}, "topics": ["orders*"]}"#,
 )
 .slow()
@@ -46,7 +46,7 @@ pub const ALTER_LINK: Endpoint<UpdateLinkRequest, LinkAnswer> = Endpoint::change
     "/admin/v1/links/{link}",
     Access::AuditedAdmin,
     &[Resource::Link(Scope::Path("link")), Resource::Everything],
-    AuditAction::new("link.alter"),
+    AuditAction::new("link.alter").phrase("updated"),
     r#"{"rate": 52428800}"#,
 )
 .slow()
@@ -57,7 +57,7 @@ pub const DELETE_LINK: Endpoint<ChangeLinkRequest, LinkAnswer> = Endpoint::chang
     "/admin/v1/links/{link}",
     Access::Operator,
     &[Resource::Link(Scope::Path("link")), Resource::Topic(Scope::Any)],
-    AuditAction::new("link.delete"),
+    AuditAction::new("link.delete").phrase("deleted"),
     r#"{"reason": "maintenance at the source"}"#,
 )
 .slow()

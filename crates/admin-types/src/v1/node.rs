@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use super::endpoint::{STALE, change_requests};
 use super::partition::LeadershipMove;
-use super::{Access, AclRule, AuditAction, ConfigView, Endpoint, HttpMethod, Resource, Scope};
+use super::{Access, AclRule, AuditAction, ConfigView, Endpoint, EventKind, HttpMethod, Resource, Scope};
 use crate::decimal;
 use crate::types::{NodeState, Role};
 
@@ -25,7 +25,10 @@ pub const DRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::change(
     "/admin/v1/nodes/{id}/drain",
     Access::Operator,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-    AuditAction::new("node.drain").phrase("drained").undo_alternative("use chronikctl node undrain"),
+    AuditAction::new("node.drain")
+        .phrase("drained")
+        .event(EventKind::NodeDrained)
+        .undo_alternative("use chronikctl node undrain"),
     r#"{"dry_run": true, "reason": "a new disk"}"#,
 )
 .describe("nodes", "Drain a node: move its leaderships away and keep them away, so that it can be stopped.");
@@ -35,7 +38,10 @@ pub const UNDRAIN_NODE: Endpoint<DrainRequest, DrainAnswer> = Endpoint::change(
     "/admin/v1/nodes/{id}/undrain",
     Access::Operator,
     &[Resource::Node(Scope::Path("id")), Resource::Topic(Scope::Any)],
-    AuditAction::new("node.undrain").phrase("undrained").undo_alternative("use chronikctl node drain"),
+    AuditAction::new("node.undrain")
+        .phrase("undrained")
+        .event(EventKind::NodeUndrained)
+        .undo_alternative("use chronikctl node drain"),
     r#"{"dry_run": true, "reason": "a new disk"}"#,
 )
 .describe("nodes", "Let a drained node lead partitions again.");

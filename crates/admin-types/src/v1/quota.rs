@@ -20,7 +20,7 @@ pub const ALTER_QUOTA: Endpoint<AlterQuotaRequest, QuotaView, 0> = Endpoint::cha
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
-    AuditAction::new("quota.set").undoable(),
+    AuditAction::new("quota.set").phrase("updated").undoable(),
     r#"{"entity": {"user": "orders-service"}, "limits": {"producer_byte_rate": 10485760}}"#,
 )
 .acl(AclRule::Cluster(Operation::AlterConfigs))
@@ -32,7 +32,7 @@ pub const DELETE_QUOTA: Endpoint<DeleteQuotaRequest, QuotaView, 0> = Endpoint::c
     "/admin/v1/quotas",
     Access::Operator,
     &[Resource::Quota(Scope::Body("entity"))],
-    AuditAction::new("quota.delete").undoable(),
+    AuditAction::new("quota.delete").phrase("deleted").undoable(),
     r#"{"entity": {"user": "orders-service"}}"#,
 )
 .acl(AclRule::Cluster(Operation::AlterConfigs))

@@ -25,16 +25,17 @@ pub const ALTER_SETTINGS: Endpoint<AlterSettingsRequest, SettingsReport, 0> = En
         Resource::Group(Scope::Any),
         Resource::Client(Scope::Any),
     ],
-    AuditAction::new("config.set").undoable(),
+    AuditAction::new("config.set").phrase("updated").undoable(),
     r#"{"node_id": 2, "settings": {"replica_move_rate": "100MiB", "log_level": null}}"#,
 )
 .describe("nodes", "Set or remove run-time values of node settings or topic defaults, for one node or all.");
 
 /// The action of an [`ALTER_SETTINGS`] that only removes values.
-pub const UNSET_SETTINGS: AuditAction = AuditAction::new("config.unset").undoable();
+pub const UNSET_SETTINGS: AuditAction = AuditAction::new("config.unset").phrase("reset").undoable();
+/// The action of a Kafka client that changes the settings of brokers.
+pub const ALTER_BROKER: AuditAction = AuditAction::new("node.alter").phrase("updated").undoable();
 
-pub(super) const ACTIONS: &[AuditAction] =
-    &[ALTER_SETTINGS.action(), UNSET_SETTINGS, AuditAction::new("node.alter").undoable()];
+pub(super) const ACTIONS: &[AuditAction] = &[ALTER_SETTINGS.action(), UNSET_SETTINGS, ALTER_BROKER];
 
 change_requests!(AlterSettingsRequest);
 

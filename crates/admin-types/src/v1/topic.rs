@@ -9,7 +9,9 @@ use utoipa::ToSchema;
 use super::effect::Effect;
 use super::endpoint::{STALE, change_requests};
 use super::partition::{PartitionState, PartitionView};
-use super::{Access, AclRule, AuditAction, ChangedValue, Endpoint, Hazard, HttpMethod, Resource, Scope};
+use super::{
+    Access, AclRule, AuditAction, ChangedValue, Endpoint, EventKind, Hazard, HttpMethod, Resource, Scope,
+};
 use crate::decimal;
 
 /// Creates a topic.
@@ -18,7 +20,10 @@ pub const CREATE_TOPIC: Endpoint<CreateTopicRequest, TopicAnswer, 0> = Endpoint:
     "/admin/v1/topics",
     Access::Operator,
     &[Resource::Topic(Scope::Body("topic"))],
-    AuditAction::new("topic.create").undo_alternative("use chronikctl topic delete"),
+    AuditAction::new("topic.create")
+        .phrase("created")
+        .event(EventKind::TopicCreated)
+        .undo_alternative("use chronikctl topic delete"),
     r#"{"topic": "orders", "partitions": 6, "replication_factor": 3, "config": {"retention.ms": "3600000"}}"#,
 )
 .acl(AclRule::Handler)
@@ -30,7 +35,7 @@ pub const ALTER_TOPIC: Endpoint<AlterTopicRequest, TopicAnswer> = Endpoint::chan
     "/admin/v1/topics/{topic}",
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
-    AuditAction::new("topic.alter").undoable(),
+    AuditAction::new("topic.alter").phrase("updated").event(EventKind::TopicAltered).undoable(),
     r#"{"partitions": 12, "config": {"retention.ms": "3600000", "retention.bytes": null}}"#,
 )
 .acl(AclRule::Handler)
@@ -42,6 +47,8 @@ pub const DELETE_TOPIC: Endpoint<DeleteTopicRequest, TopicAnswer> = Endpoint::ch
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Group(Scope::Any), Resource::Client(Scope::Any)],
     AuditAction::new("topic.delete")
+        .phrase("deleted")
+        .event(EventKind::TopicDeleted)
         .hazard(Hazard::TopicDeletion)
         .undo_alternative("use chronikctl topic undelete"),
     r#"{"dry_run": true, "reason": "not needed any more"}"#,
@@ -60,6 +67,8 @@ pub const UNDELETE_TOPIC: Endpoint<UndeleteTopicRequest, TopicAnswer> = Endpoint
     Access::Operator,
     &[Resource::Topic(Scope::Path("topic")), Resource::Topic(Scope::Body("new_name"))],
     AuditAction::new("topic.undelete")
+        .phrase("undeleted")
+        .event(EventKind::TopicCreated)
         .undo_alternative("use chronikctl topic delete, or chronikctl topic trim for records"),
     r#"{"new_name": "orders-as-they-were"}"#,
 )

@@ -18,7 +18,7 @@ pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> = Endpoint::c
     "/admin/v1/users",
     Access::Admin,
     &[Resource::User(Scope::Body("name"))],
-    AuditAction::new("user.create").undo_alternative("use chronikctl user delete"),
+    AuditAction::new("user.create").phrase("created").undo_alternative("use chronikctl user delete"),
     r#"{"name": "orders-service"}"#,
 )
 .acl(AclRule::Cluster(Operation::Alter))
@@ -46,7 +46,7 @@ pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::change(
     "/admin/v1/users/{user}",
     Access::Admin,
     &[Resource::User(Scope::Path("user"))],
-    AuditAction::new("user.delete").undo_alternative("use chronikctl user create"),
+    AuditAction::new("user.delete").phrase("deleted").undo_alternative("use chronikctl user create"),
     r#"{"reason": "the service is gone"}"#,
 )
 .acl(AclRule::Cluster(Operation::Alter))

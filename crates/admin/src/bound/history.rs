@@ -11,8 +11,9 @@ use chronik_acl::Operation::{Alter, AlterConfigs, Delete, Describe, DescribeConf
 use chronik_acl::ResourceType::{Group, Topic};
 use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
-    AuditEntry, ChangedValue, Event, EventDetail, EventKind, FindingEvent, FindingVisibility, GroupEventKind,
-    Object, PartitionChange, numbers, partition_named,
+    ALTER_GROUP, ALTER_TOPIC, ActionSubject, AuditEntry, CREATE_TOPIC, ChangedValue, DELETE_TOPIC,
+    DRAIN_NODE, Event, EventDetail, EventKind, FindingEvent, FindingVisibility, GroupEventKind, Object,
+    PartitionChange, UNDRAIN_NODE, numbers, partition_named,
 };
 use chronik_history::{Change, Entry, ExactChange, Subject};
 use chronik_node::base::caller::Caller;
@@ -172,35 +173,33 @@ fn change(view: &AclView, change: &Change) -> Option<Change> {
 
 /// Returns the values that the caller may see, or `None` if it may not see the change at all.
 fn values(view: &AclView, change: &AuditEntry) -> Option<Vec<ChangedValue>> {
+    use ActionSubject as Of;
     let values_if = |may_see: bool| if may_see { change.values.clone() } else { Vec::new() };
-    let subject = change.action.split('.').next()?;
-    match subject {
-        "acl" | "user" => return view.may_on_cluster(Describe).then(|| values_if(true)),
-        "quota" => return view.may_on_cluster(DescribeConfigs).then(|| values_if(true)),
-        "add-node" | "remove-node" => return Some(Vec::new()),
-        _ => {}
-    }
-    match (subject, &change.object) {
-        ("topic", Object::Topic(topic)) => {
+    match (change.subject(), &change.object) {
+        (Of::Acl | Of::User, _) => view.may_on_cluster(Describe).then(|| values_if(true)),
+        (Of::Quota, _) => view.may_on_cluster(DescribeConfigs).then(|| values_if(true)),
+        (Of::Membership, _) => Some(Vec::new()),
+        (Of::Topic, Object::Topic(topic)) => {
             let sees_settings = view.may(DescribeConfigs, Topic, topic);
-            let has_settings = matches!(&*change.action, "topic.create" | "topic.alter" | "topic.delete");
+            let has_settings =
+                change.has_action(&[CREATE_TOPIC.action(), ALTER_TOPIC.action(), DELETE_TOPIC.action()]);
             (sees_settings || view.sees_topic(topic)).then(|| values_if(sees_settings && has_settings))
         }
-        ("records", Object::Topic(topic)) => view.sees_topic(topic).then(|| values_if(true)),
-        ("leader" | "replicas" | "transaction", Object::Partition(topic, _)) => {
+        (Of::Records, Object::Topic(topic)) => view.sees_topic(topic).then(|| values_if(true)),
+        (Of::Placement | Of::Transaction, Object::Partition(topic, _)) => {
             view.sees_topic(topic).then(Vec::new)
         }
-        ("group", Object::Group(group)) if change.action == "group.alter" => {
+        (Of::Group, Object::Group(group)) if change.has_action(&[ALTER_GROUP.action()]) => {
             let sees_settings = view.may(DescribeConfigs, Group, group);
             let mut values = values_if(sees_settings);
             groups::changed_settings(view, &mut values);
             (sees_settings || view.sees_group(group)).then_some(values)
         }
-        ("group", Object::Group(group)) => view
+        (Of::Group, Object::Group(group)) => view
             .sees_group(group)
             .then(|| change.values.iter().filter(|value| is_visible_offset(view, value)).cloned().collect()),
-        ("transaction", Object::Transaction(id)) => view.sees_transaction(id).then(Vec::new),
-        ("node", Object::Node(_)) if matches!(&*change.action, "node.drain" | "node.undrain") => {
+        (Of::Transaction, Object::Transaction(id)) => view.sees_transaction(id).then(Vec::new),
+        (_, Object::Node(_)) if change.has_action(&[DRAIN_NODE.action(), UNDRAIN_NODE.action()]) => {
             Some(Vec::new())
         }
         _ => None,

@@ -104,7 +104,7 @@ impl Archive {
 
     /// Proposes a command. Each user, ACL and quota that it changes gets a copy of `entry` in the audit log.
     pub async fn propose_audited(&self, command: Command, entry: &AuditEntry) -> Result<(), ProposalError> {
-        let notes = self.audit.note_each(entry, access::audited(&self.context.metadata.image(), &command));
+        let notes = self.audit.note_each(entry, &self.context.metadata.image(), &command);
         let done = self.context.metadata.propose(command, TIMEOUT).await.map(drop);
         self.audit.end_all(notes, &done.clone().map_err(failure));
         done

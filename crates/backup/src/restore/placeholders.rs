@@ -10,7 +10,7 @@ use std::future::{Ready, ready};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{AuditEntry, Object};
+use chronik_admin_types::v1::{AuditEntry, DELETE_TOPIC, Object};
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
@@ -135,7 +135,7 @@ impl Archive {
             let note = self.audit.note_entry(AuditEntry {
                 key_id: caller.key_id.clone(),
                 key_name: caller.key_name.clone(),
-                action: "topic.delete".to_owned(),
+                action: DELETE_TOPIC.action().name.to_owned(),
                 object: Object::Topic(name.to_owned()),
                 reason: "a restore replaces this empty, automatically created topic".to_owned(),
                 ..AuditEntry::default()

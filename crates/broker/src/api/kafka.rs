@@ -6,7 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Authorizer, Binding, Filter, Operation, ResourceType, Who};
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{
+    ALTER_BROKER, ALTER_GROUP, ALTER_QUOTA, ALTER_SUBSCRIPTION, ALTER_TOPIC, CREATE_ACLS, CREATE_TOPIC,
+    DELETE_TOPIC, MOVE_REPLICAS, Object,
+};
 use chronik_config::settings;
 use chronik_quota::{Meters, QuotaChange, Quotas};
 use chronik_util::{concurrently, concurrently_by};
@@ -104,7 +107,7 @@ impl Backend for Node {
         async move {
             let notes = bindings.iter().cloned().map(|binding| {
                 (
-                    node.audit.note(&by, "acl.create", Object::Other(binding.to_string()), false),
+                    node.audit.note(&by, CREATE_ACLS.action(), Object::Other(binding.to_string()), false),
                     Subject::Acl { binding },
                 )
             });
@@ -149,7 +152,7 @@ impl Backend for Node {
             let entities: BTreeSet<_> = changes.iter().map(|change| change.entity.clone()).collect();
             let notes = entities.into_iter().map(|entity| {
                 (
-                    node.audit.note(&by, "quota.set", entity.to_string().into(), validate_only),
+                    node.audit.note(&by, ALTER_QUOTA.action(), entity.to_string().into(), validate_only),
                     Subject::Quota { entity },
                 )
             });
@@ -266,7 +269,8 @@ impl Backend for Node {
             let create = |topic: NewTopic| async move {
                 let object = Object::Topic(topic.name.clone());
                 let created = node.topics.create_for_client(topic, validate_only, timeout);
-                let result = node.audit.audited(by, "topic.create", object, validate_only, created).await;
+                let result =
+                    node.audit.audited(by, CREATE_TOPIC.action(), object, validate_only, created).await;
                 if validate_only {
                     // Validation awaits nothing, and planning thousands of partitions takes a while: let other tasks run.
                     tokio::task::yield_now().await;
@@ -291,7 +295,7 @@ impl Backend for Node {
             let delete = |topic| async move {
                 let object = Object::Topic(topic_name(node, &topic));
                 let deleted = node.topics.delete_for_client(topic, timeout);
-                node.audit.audited(by, "topic.delete", object, false, deleted).await
+                node.audit.audited(by, DELETE_TOPIC.action(), object, false, deleted).await
             };
             concurrently(topics, delete).await
         }
@@ -315,7 +319,7 @@ impl Backend for Node {
                 let grown = |consequences| async move {
                     node.topics.create_partitions(topic, validate_only, timeout, &consequences).await
                 };
-                let (what, sets) = (("topic.alter", object), vec!["partitions".to_owned()]);
+                let (what, sets) = ((ALTER_TOPIC.action(), object), vec!["partitions".to_owned()]);
                 node.audit.audited_values(by, what, Some(sets), validate_only, grown).await
             };
             concurrently(topics, grow).await
@@ -379,10 +383,10 @@ impl Backend for Node {
                     ConfigChange::Replace(_) => None,
                 };
                 let what = match change.resource {
-                    ConfigResource::Topic(_) => ("topic.alter", object),
-                    ConfigResource::Broker(_) => ("node.alter", object),
-                    ConfigResource::Group(_) => ("group.alter", object),
-                    ConfigResource::ClientMetrics(_) => ("subscription.alter", object),
+                    ConfigResource::Topic(_) => (ALTER_TOPIC.action(), object),
+                    ConfigResource::Broker(_) => (ALTER_BROKER, object),
+                    ConfigResource::Group(_) => (ALTER_GROUP.action(), object),
+                    ConfigResource::ClientMetrics(_) => (ALTER_SUBSCRIPTION, object),
                 };
                 let altered = |consequences| async move {
                     let sources = match &change.resource {
@@ -421,7 +425,7 @@ impl Backend for Node {
                         .reassign(change, allow_replication_factor_change, timeout, &consequences)
                         .await
                 };
-                node.audit.audited_values(by, ("replicas.move", object), None, false, reassigned).await
+                node.audit.audited_values(by, (MOVE_REPLICAS.action(), object), None, false, reassigned).await
             };
             concurrently_by(changes, |change| Some((change.topic.id, change.partition)), reassign).await
         }

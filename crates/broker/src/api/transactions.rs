@@ -5,7 +5,7 @@ use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
 
 use crate::Node;
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{ABORT_TRANSACTION, Object};
 use chronik_coordinator::transactions::{Partitions, Transaction};
 use chronik_kafka::backend::{
     Addition, Client, GroupApi, Identity, InTransaction, ProducerIdentity, ProducerInfo, TransactionApi,
@@ -94,7 +94,8 @@ impl TransactionApi for Node {
     ) -> Result<(), ResponseError> {
         let group =
             self.context.metadata.group_of(&topic, index).ok_or(ResponseError::UnknownTopicOrPartition)?;
-        let note = self.audit.note(&by, "transaction.abort", Object::Partition(topic.clone(), index), false);
+        let note =
+            self.audit.note(&by, ABORT_TRANSACTION.action(), Object::Partition(topic.clone(), index), false);
         let aborted = self.transactions.abort_in(group, inside(producer)).await;
         if aborted == Ok(false) {
             note.withdraw();

@@ -1,6 +1,6 @@
 //! The users of the cluster and their passwords, for Kafka clients.
 
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{DELETE_USER, Object, SET_PASSWORD};
 use chronik_node::data::access::keys::{has_expired, proven_key};
 use tokio::sync::watch;
 
@@ -61,11 +61,11 @@ impl Users for Node {
             let notes = changes.iter().map(|change| match change {
                 UserChange::Set { user, credential } => {
                     let object = Object::Other(format!("user {user} ({})", credential.mechanism()));
-                    access.audit.note(&by, "user.password", object, false)
+                    access.audit.note(&by, SET_PASSWORD.action(), object, false)
                 }
                 UserChange::Remove { user, mechanism } => access.audit.note(
                     &by,
-                    "user.delete",
+                    DELETE_USER.action(),
                     Object::Other(format!("user {user} ({mechanism})")),
                     false,
                 ),

@@ -11,7 +11,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{AuditEntry, Object};
+use chronik_admin_types::v1::{
+    ALTER_GROUP, ALTER_QUOTA, AuditAction, AuditEntry, CREATE_ACLS, CREATE_USER, DELETE_ACLS, DELETE_USER,
+    Object, SET_PASSWORD, TRIM_TOPIC,
+};
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 
@@ -19,6 +22,8 @@ use chronik_history::exact::BySubject;
 use chronik_history::{Consequences, Note, Recorder, Subject};
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
+use chronik_metadata::{Command, MetadataImage};
+use chronik_sasl::UserChange;
 
 /// How often the counted requests are written to the audit log.
 pub const COUNTING_INTERVAL: Duration = Duration::from_mins(1);
@@ -26,7 +31,6 @@ pub const COUNTING_INTERVAL: Duration = Duration::from_mins(1);
 const MAX_OBJECT: usize = 300;
 /// The most pairs of client and topic whose deletions of records are counted. Beyond that, each deletion gets an entry.
 const MAX_DELETERS: usize = 1_000;
-const DELETE_RECORDS: &str = "records.delete";
 
 /// Records the requests of Kafka clients in the audit log. Cheap to clone.
 #[derive(Clone)]
@@ -45,12 +49,12 @@ impl Audit {
     }
 
     /// Begins the entry of a change that a Kafka client is about to make. [`Audit::end`] completes the entry.
-    pub fn note(&self, by: &Identity, action: &str, mut object: Object, dry_run: bool) -> Note {
+    pub fn note(&self, by: &Identity, action: AuditAction, mut object: Object, dry_run: bool) -> Note {
         let text = object.to_string();
         if text.len() > MAX_OBJECT {
             object = text[..text.floor_char_boundary(MAX_OBJECT)].into();
         }
-        self.note_entry(AuditEntry { dry_run, ..entry(by, action, object) })
+        self.note_entry(AuditEntry { dry_run, ..entry(by, action.name, object) })
     }
 
     /// Completes the entry of a change with its result. A change that was rejected is only counted.
@@ -86,8 +90,8 @@ impl Audit {
     }
 
     /// Counts a request that was rejected before its entry began.
-    pub fn reject(&self, by: &Identity, action: &str, object: Object, error: ResponseError) {
-        let (by, action) = (by.clone(), action.to_owned());
+    pub fn reject(&self, by: &Identity, action: AuditAction, object: Object, error: ResponseError) {
+        let (by, action) = (by.clone(), action.name.to_owned());
         self.counter.note(AuditEvent { by, action, object: object.into(), result: outcome(Some(error)) });
     }
 
@@ -102,7 +106,7 @@ impl Audit {
     pub async fn audited<T>(
         &self,
         by: &Identity,
-        action: &str,
+        action: AuditAction,
         object: Object,
         dry_run: bool,
         change: impl Future<Output = Result<T, Failure>>,
@@ -115,7 +119,7 @@ impl Audit {
     pub async fn audited_values<T, F: Future<Output = Result<T, Failure>>>(
         &self,
         by: &Identity,
-        (action, object): (&str, Object),
+        (action, object): (AuditAction, Object),
         names: Option<Vec<String>>,
         dry_run: bool,
         change: impl FnOnce(Consequences) -> F,
@@ -140,7 +144,7 @@ impl Audit {
         deletion: impl Future<Output = Result<i64, Failure>>,
     ) -> Result<i64, ResponseError> {
         let object = Object::Topic(topic.to_owned());
-        let note = self.note(by, DELETE_RECORDS, object.clone(), false);
+        let note = self.note(by, TRIM_TOPIC.action(), object.clone(), false);
         let deleted = deletion.await.map_err(|failure| failure.error);
         if deleted.is_ok() && self.count_repeated_deletion(by, object) {
             note.withdraw();
@@ -168,14 +172,17 @@ impl Audit {
         Note::begin(Some(self.recorder.clone()), entry)
     }
 
-    /// Begins a copy of `entry` for each action and its object.
-    pub fn note_each(&self, entry: &AuditEntry, changes: BTreeSet<(&str, String)>) -> Vec<Note> {
+    /// Begins a copy of `entry` for each user, ACL, quota or group that the command changes in `image`.
+    pub fn note_each(&self, entry: &AuditEntry, image: &MetadataImage, command: &Command) -> Vec<Note> {
+        let changes = changes_of(image, command).into_iter();
+        // A user can have a change for each mechanism.
+        let distinct: BTreeSet<_> = changes.map(|(action, object)| (action.name, object)).collect();
         let copy = |(action, object): (&str, String)| AuditEntry {
             action: action.to_owned(),
             object: object.into(),
             ..entry.clone()
         };
-        changes.into_iter().map(copy).map(|entry| self.note_entry(entry)).collect()
+        distinct.into_iter().map(copy).map(|entry| self.note_entry(entry)).collect()
     }
 
     /// Writes the requests that were counted since the last call to the audit log.
@@ -187,7 +194,7 @@ impl Audit {
         };
         let deletions = std::mem::take(&mut *self.deletions.lock());
         for ((by, object), times) in deletions.into_iter().filter(|(_, times)| *times > 0) {
-            write(times, "ok", entry(&by, DELETE_RECORDS, object));
+            write(times, "ok", entry(&by, TRIM_TOPIC.action().name, object));
         }
         for (AuditEvent { by, action, object, result }, times) in by_event {
             write(times, &result, entry(&by, &action, object.into()));
@@ -196,6 +203,31 @@ impl Audit {
             let object = Object::Other("further requests of this minute".to_owned());
             write(others, "various", AuditEntry { object, ..AuditEntry::default() });
         }
+    }
+}
+
+/// The action and the object of each change that a command makes to users, ACLs, quotas or the settings of groups.
+fn changes_of(image: &MetadataImage, command: &Command) -> Vec<(AuditAction, String)> {
+    let of_user = |change: &UserChange| match change {
+        UserChange::Set { user, .. } if image.users().contains_key(user) => {
+            (SET_PASSWORD.action(), format!("user {user}"))
+        }
+        UserChange::Set { user, .. } => (CREATE_USER.action(), format!("user {user}")),
+        UserChange::Remove { user, .. } => (DELETE_USER.action(), format!("user {user}")),
+    };
+    match command {
+        Command::AlterUsers { changes, .. } => changes.iter().map(of_user).collect(),
+        Command::CreateAcls { bindings } => {
+            bindings.iter().map(|acl| (CREATE_ACLS.action(), acl.to_string())).collect()
+        }
+        Command::DeleteAcls { bindings } => {
+            bindings.iter().map(|acl| (DELETE_ACLS.action(), acl.to_string())).collect()
+        }
+        Command::AlterQuotas { changes } => {
+            changes.iter().map(|one| (ALTER_QUOTA.action(), one.entity.to_string())).collect()
+        }
+        Command::AlterGroupConfig { group, .. } => [(ALTER_GROUP.action(), format!("group {group}"))].into(),
+        _ => Vec::new(),
     }
 }
 

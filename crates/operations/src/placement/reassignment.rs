@@ -9,7 +9,7 @@ use kafka_protocol::error::ResponseError;
 use tokio::time::Instant;
 
 use super::Placement;
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{Object, TRANSFER_LEADER};
 use chronik_cluster::calls::{Call, CodecError, Message, Method, PeerError, Raw};
 use chronik_history::{Consequences, redundancy};
 use chronik_kafka::backend::{Failure, Identity, Reassign, Reassignment, TopicInfo};
@@ -121,7 +121,7 @@ impl Placement {
                 let group = self.context.group_of(&topic.id, partition).ok_or_else(unknown)?;
                 self.elect_one(group, deadline).await
             };
-            self.audit.audited(by, "leader.transfer", object, false, election)
+            self.audit.audited(by, TRANSFER_LEADER.action(), object, false, election)
         });
         futures::future::join_all(elections).await
     }

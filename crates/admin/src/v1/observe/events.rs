@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::response::Response;
 use chronik_admin_types::v1::{
-    AuditEntry, Event, EventKind, EventPage, LIST_EVENTS, STREAM_EVENTS, TIMELINE, TimelinePage,
+    ActionSubject, Event, EventKind, EventPage, LIST_EVENTS, STREAM_EVENTS, TIMELINE, TimelinePage,
     event_subkind,
 };
 use chronik_history::timeline::{may_concern, timeline};
@@ -103,9 +103,8 @@ impl Reader {
 
 /// Only admins may see changes of users, keys and access control lists.
 pub(crate) fn may_see(is_admin: bool, entry: &Entry) -> bool {
-    let is_secret =
-        |change: &AuditEntry| ["user.", "key.", "acl."].iter().any(|kind| change.action.starts_with(kind));
-    is_admin || !matches!(entry, Entry::Change(change) if is_secret(change))
+    use ActionSubject::{Acl, Key, User};
+    is_admin || !matches!(entry, Entry::Change(change) if matches!(change.subject(), User | Key | Acl))
 }
 
 fn kind_named(name: &str) -> Result<EventKind, ApiError> {

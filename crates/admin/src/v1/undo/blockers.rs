@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::{NoEarlierValues, NotApplied, NotUndoable, NothingChanged};
 use chronik_admin_types::Problem;
-use chronik_admin_types::v1::{AuditAction, audit_action};
+use chronik_admin_types::v1::{ALTER_BROKER, ALTER_TOPIC, AuditAction, UNSET_SETTINGS, audit_action};
 use chronik_history::entry::{Outcome, outcome};
 use chronik_history::{Change, ExactChange};
 
@@ -15,7 +15,7 @@ const SET_DIRECTLY: &str =
 const NOTHING_TO_UNDO: &str = "there is nothing to undo";
 
 /// Returns the exact values of the change, and the action that undoes it.
-pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str), Box<Problem>> {
+pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, AuditAction), Box<Problem>> {
     let reject = |code, why: &str, hint: &str| {
         Err(Box::new(Problem::new(409, code, "Conflict", format!("audit entry {} {why}", change.id), hint)))
     };
@@ -37,7 +37,7 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
             Some(hint) => {
                 reject(NotUndoable, &format!("is a {} request, which cannot be undone", change.action), hint)
             }
-            None if change.values.is_empty() && matches!(&*change.action, "topic.alter" | "node.alter") => {
+            None if change.values.is_empty() && change.has_action(&[ALTER_TOPIC.action(), ALTER_BROKER]) => {
                 reject(NothingChanged, "changed no value", NOTHING_TO_UNDO)
             }
             None => {
@@ -58,7 +58,7 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
             reject(NoEarlierValues, "was written by a newer version", "send the request to an upgraded node")
         }
         (None, _) if adds_partitions(change) => reject(NotUndoable, "only added partitions", PARTITIONS),
-        (None, _) if change.action == "config.unset" && !change.values.is_empty() => reject(
+        (None, _) if change.has_action(&[UNSET_SETTINGS]) && !change.values.is_empty() => reject(
             NotUndoable,
             "confirmed a change of the nodes' configuration",
             "put the earlier value back into their files, and restart them; chronikctl topic undelete may restore \
@@ -70,7 +70,7 @@ pub(super) fn check(change: &Change) -> Result<(Arc<ExactChange>, &'static str),
 
 /// Whether the change added partitions to a topic.
 pub(super) fn adds_partitions(change: &Change) -> bool {
-    change.action == "topic.alter" && change.values.iter().any(|value| value.name == "partitions")
+    change.has_action(&[ALTER_TOPIC.action()]) && change.values.iter().any(|value| value.name == "partitions")
 }
 
 const PARTITIONS: &str = "partitions cannot be removed; create another topic with fewer";

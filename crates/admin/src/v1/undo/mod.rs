@@ -13,7 +13,9 @@ use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::ErrorCode::{HistoryUnavailable, UnknownAuditEntry};
-use chronik_admin_types::v1::{ChangedValue, Object, Role, UNDO, UndoOutcome, UndoRequest, UndoResult};
+use chronik_admin_types::v1::{
+    ActionSubject, ChangedValue, Object, Role, UNDO, UndoOutcome, UndoRequest, UndoResult,
+};
 use chronik_history::entry::is_made;
 use chronik_history::{Change, Entry, Ids, Wanted};
 
@@ -36,7 +38,7 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn undo(call: Call, Name(id): Name, body: Body) -> Result<Response, ApiError> {
     let request: UndoRequest = read(&call.declaration, body).await?;
-    let call = ChangeCall::new(call, UNDO.action().name, &request);
+    let call = ChangeCall::new(call, UNDO.action(), &request);
     let rejected = |error| call.audit(Object::Other(format!("audit entry {id}"))).fail(error);
     let Some(author) = Ids::node_of(&id) else { return Err(rejected(unknown(&call.principal))) };
     let change = match find(&call, &id).await {
@@ -58,7 +60,7 @@ async fn undo(call: Call, Name(id): Name, body: Body) -> Result<Response, ApiErr
         }
     };
     let (exact, action) = blockers::check(&change).map_err(|problem| rejected((*problem).into()))?;
-    if action.starts_with("acl.") {
+    if action.subject() == ActionSubject::Acl {
         allow(&call.principal, Role::Admin).map_err(rejected)?;
     }
     history::require_undo(&call.caller, &change.object, &exact).map_err(ApiError::from).map_err(rejected)?;

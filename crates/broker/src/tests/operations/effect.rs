@@ -56,7 +56,7 @@ async fn a_change_in_a_spawned_task_reports_its_consequences() {
     tokio::spawn(change).await.unwrap().unwrap();
     assert_eq!(consequences.take_hazards(), [Hazard::ShorterRetention].into());
     let undo_actions: Vec<_> = consequences.take_exact().iter().map(ExactChange::undo_action).collect();
-    assert_eq!(undo_actions, [Some("topic.alter")]);
+    assert_eq!(undo_actions, [Some(chronik_admin_types::v1::ALTER_TOPIC.action())]);
     alone.stop().await;
 }
 

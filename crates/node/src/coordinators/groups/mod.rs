@@ -45,7 +45,7 @@ use crate::coordinators::share_partitions::SharePartitions;
 use crate::coordinators::state_topic::StateTopic;
 use crate::data::records::Records;
 use crate::data::topics::Topics;
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{DELETE_GROUP, DELETE_OFFSETS, Object};
 use chronik_config::settings;
 use chronik_coordinator::{Coordinator, CoordinatorConfig, GroupDeletion};
 use chronik_history::Note;
@@ -143,7 +143,7 @@ impl ConsumerGroups {
         let knows_topics = absent.contains(&false) && self.coordinator.confirm_topics().await;
         let groups = request.groups_names.into_iter().zip(absent).collect();
         let results = chronik_util::concurrently(groups, |(id, is_absent): (GroupId, bool)| async move {
-            let (action, object) = ("group.delete", Object::Group(id.as_str().to_owned()));
+            let (action, object) = (DELETE_GROUP.action(), Object::Group(id.as_str().to_owned()));
             let error = if is_absent {
                 self.audit.reject(by, action, object, ResponseError::GroupIdNotFound);
                 Some(ResponseError::GroupIdNotFound)
@@ -182,7 +182,7 @@ impl ConsumerGroups {
     pub async fn delete_offsets(&self, by: &Identity, request: OffsetDeleteRequest) -> OffsetDeleteResponse {
         let changes_something = !request.topics.is_empty();
         let object = Object::Group(request.group_id.as_str().to_owned());
-        let note = changes_something.then(|| self.audit.note(by, "group.delete_offsets", object, false));
+        let note = changes_something.then(|| self.audit.note(by, DELETE_OFFSETS.action(), object, false));
         let group = request.group_id.clone();
         let before = self.before_deletion(&group, &request.topics).await;
         let response = self.coordinator.offset_delete(request).await;

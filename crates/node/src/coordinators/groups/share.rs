@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::ConsumerGroups;
 use crate::base::errors::ServiceError;
 use crate::coordinators::share_partitions::SharePartitions;
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{AuditAction, DELETE_OFFSETS, Object, RESET_OFFSETS};
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::Partition;
 use chronik_coordinator::share::StateChange;
@@ -64,7 +64,7 @@ impl ConsumerGroups {
         let is_empty = offsets.is_empty();
         self.audited(
             by,
-            "group.reset_offsets",
+            RESET_OFFSETS.action(),
             group,
             is_empty,
             self.coordinator.set_share_offsets(group, offsets),
@@ -82,7 +82,7 @@ impl ConsumerGroups {
         let is_empty = topics.is_empty();
         self.audited(
             by,
-            "group.delete_offsets",
+            DELETE_OFFSETS.action(),
             group,
             is_empty,
             self.coordinator.delete_share_offsets(group, topics),
@@ -93,7 +93,7 @@ impl ConsumerGroups {
     async fn audited<T>(
         &self,
         by: &Identity,
-        action: &str,
+        action: AuditAction,
         group: &str,
         is_empty: bool,
         change: impl Future<Output = Result<T, ResponseError>>,

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::{Authorizer, Binding, Filter, FilterIndex, Settings};
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{DELETE_ACLS, Object};
 use chronik_config::AclConfig;
 use chronik_util::blocking;
 use parking_lot::{Mutex, RwLock};
@@ -173,7 +173,7 @@ impl Access {
         let bindings: BTreeSet<&Binding> = selected.iter().flatten().collect();
         let note = |binding: Binding| {
             (
-                self.audit.note(by, "acl.delete", Object::Other(binding.to_string()), false),
+                self.audit.note(by, DELETE_ACLS.action(), Object::Other(binding.to_string()), false),
                 Subject::Acl { binding },
             )
         };

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
 use crate::base::errors::{failure, shortened};
-use chronik_admin_types::v1::Object;
+use chronik_admin_types::v1::{CREATE_TOPIC, Object};
 use chronik_history::Consequences;
 use chronik_kafka::backend::{
     self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
@@ -98,7 +98,7 @@ impl Topics {
             let id = || auto_created::marked((self.context.new_id)());
             let created =
                 async { self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure) };
-            let result = self.audit.audited(by, "topic.create", object, false, created).await;
+            let result = self.audit.audited(by, CREATE_TOPIC.action(), object, false, created).await;
             match result {
                 Ok(_) => Ok(()),
                 // Another request has created the topic first.
