@@ -235,39 +235,31 @@ impl Gathered {
         let Self { since_ms, cause, from, to, partitions, .. } = self;
         let topics: Vec<(String, BTreeSet<i32>)> = partitions.into_iter().collect();
         let mut event = |topics: &[(String, BTreeSet<i32>)]| {
-            let object = match topics {
-                [(topic, indexes)] if indexes.len() == 1 => {
-                    format!("{topic}-{}", indexes.first().copied().unwrap_or_default())
-                }
-                _ => format!("{} partitions", topics.iter().map(|(_, indexes)| indexes.len()).sum::<usize>()),
-            };
+            let touched = topics.iter().map(|(topic, indexes)| (topic.clone(), ranges(indexes))).collect();
             Event {
                 id: ids.next(),
                 at_ms: since_ms,
                 kind: like.kind,
-                message: message(like.kind, &object, &from, &to),
-                object: Object::Other(object),
-                partitions: topics.iter().map(|(topic, indexes)| (topic.clone(), ranges(indexes))).collect(),
                 changes: changes.take(like.kind, topics),
                 cause: cause.clone(),
-                ..Event::default()
+                ..Event::of_partitions(touched, in_words(like.kind, &from, &to))
             }
         };
         topics.chunks(TOPICS_AT_ONCE).map(&mut event).collect()
     }
 }
 
-/// Describes the change for people. `what` is one partition or a number of them.
-fn message(kind: EventKind, what: &str, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
+/// Describes the change for people.
+fn in_words(kind: EventKind, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
     let [lost, has] = [from, to].map(|ids| named_nodes(&ids.iter().copied().collect::<Vec<_>>()));
     match kind {
-        EventKind::LeaderLost => format!("{what}: no leader after losing {lost}"),
-        EventKind::LeaderChanged if from == to => format!("{what}: {has} elected again"),
-        EventKind::LeaderChanged => format!("{what}: leader {lost} → {has}"),
-        EventKind::IsrShrank => format!("{what}: {lost} out of sync"),
-        EventKind::IsrExpanded => format!("{what}: {lost} back in sync"),
-        EventKind::MoveStarted => format!("{what}: moving to {has}"),
-        _ => format!("{what}: moved to {has}"),
+        EventKind::LeaderLost => format!("no leader after losing {lost}"),
+        EventKind::LeaderChanged if from == to => format!("{has} elected again"),
+        EventKind::LeaderChanged => format!("leader {lost} → {has}"),
+        EventKind::IsrShrank => format!("{lost} out of sync"),
+        EventKind::IsrExpanded => format!("{lost} back in sync"),
+        EventKind::MoveStarted => format!("moving to {has}"),
+        _ => format!("moved to {has}"),
     }
 }
 

@@ -3,12 +3,13 @@
 //! The history stores them beside the event. Responses, and the entries of versions up to 2.6, have them only at the
 //! beginning of the message, which is therefore a fixed format. Only this module reads it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
-use super::{Event, EventKind, FindingCode, Object, Severity};
+use super::{Event, EventKind, FindingCode, Object, Severity, numbers};
 
 /// The name that selects the events of health findings, and with which their messages begin.
 const FINDING_KIND: &str = "finding";
@@ -23,6 +24,8 @@ pub enum EventDetail {
     Group(GroupEventKind),
     /// The node that is down had announced its stop.
     CleanStop,
+    /// The words for a change of the event's partitions. They name only nodes, and follow the object in the message.
+    Partitions(String),
 }
 
 /// The change of a finding. Its text is the beginning of the message: `finding disk_low began (warning)`.
@@ -101,6 +104,9 @@ impl EventDetail {
                 is_group_ambiguous: matches!(object, Object::Group(_)),
             })),
             (EventKind::Other, [name]) => name.parse().ok().map(Self::Group),
+            _ if kind.is_about_partitions() => {
+                Some(Self::Partitions(message.strip_prefix(&format!("{object}: "))?.to_owned()))
+            }
             _ => None,
         }
     }
@@ -111,13 +117,46 @@ pub fn event_subkind(name: &str) -> Option<&'static str> {
     name.parse().ok().map(GroupEventKind::name).or((name == FINDING_KIND).then_some(FINDING_KIND))
 }
 
+impl EventKind {
+    fn is_about_partitions(self) -> bool {
+        matches!(
+            self,
+            Self::LeaderChanged
+                | Self::LeaderLost
+                | Self::IsrShrank
+                | Self::IsrExpanded
+                | Self::MoveStarted
+                | Self::MoveFinished
+                | Self::ReplicaDamaged
+                | Self::ReplicasDiffer
+                | Self::ReplicasAgree
+        )
+    }
+}
+
 impl Event {
+    /// Returns an event about these partitions, without an id, a time and a kind. `change` must name no topic.
+    pub fn of_partitions(partitions: BTreeMap<String, String>, change: String) -> Self {
+        let count = partitions.values().flat_map(|ranges| numbers(ranges)).count();
+        let object = match partitions.first_key_value() {
+            Some((topic, index)) if count == 1 => format!("{topic}-{index}"),
+            _ => format!("{count} partitions"),
+        };
+        Self {
+            message: format!("{object}: {change}"),
+            object: Object::Other(object),
+            partitions,
+            detail: Some(EventDetail::Partitions(change)),
+            ..Self::default()
+        }
+    }
+
     /// For an event of the kind `other`, returns the name of its more specific kind.
     pub fn subkind(&self) -> Option<&'static str> {
         match self.detail.as_ref()? {
             EventDetail::Finding(_) => Some(FINDING_KIND),
             EventDetail::Group(kind) => Some(kind.name()),
-            EventDetail::CleanStop => None,
+            EventDetail::CleanStop | EventDetail::Partitions(_) => None,
         }
     }
 

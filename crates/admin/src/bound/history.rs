@@ -2,7 +2,7 @@
 //!
 //! Entries are restricted before they are matched or counted, so that no filter can probe for a hidden name.
 //!
-//! Must never: show an entry of a kind that is not listed here.
+//! Must never: show an entry whose kind or detail is not listed here.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use chronik_admin_types::units::count;
 use chronik_admin_types::v1::{
     ALTER_GROUP, ALTER_TOPIC, ActionSubject, AuditEntry, CREATE_TOPIC, ChangedValue, DELETE_TOPIC,
     DRAIN_NODE, Event, EventDetail, EventKind, FindingEvent, FindingVisibility, GroupEventKind, Object,
-    PartitionChange, UNDRAIN_NODE, numbers, partition_named,
+    PartitionChange, UNDRAIN_NODE, partition_named,
 };
 use chronik_history::{Change, Entry, ExactChange, Subject};
 use chronik_node::base::caller::Caller;
@@ -41,22 +41,13 @@ fn event(view: &AclView, event: &Event) -> Option<Event> {
         Kind::NodeUp | Kind::NodeDown | Kind::NodeAdded | Kind::NodeRemoved | Kind::ControllerChanged => {
             Some(event.clone())
         }
-        Kind::LeaderChanged
-        | Kind::LeaderLost
-        | Kind::IsrShrank
-        | Kind::IsrExpanded
-        | Kind::MoveStarted
-        | Kind::MoveFinished
-        | Kind::ReplicaDamaged
-        | Kind::ReplicasDiffer
-        | Kind::ReplicasAgree => of_partitions(view, event),
         Kind::RecordsDeleted => of_retention(view, event),
-        Kind::Other => match event.detail.as_ref()? {
+        _ => match event.detail.as_ref()? {
+            EventDetail::Partitions(change) => of_partitions(view, event, change),
             EventDetail::Finding(finding) => of_finding(view, event, finding),
             EventDetail::Group(kind) => of_group(view, event, *kind),
             EventDetail::CleanStop => None,
         },
-        _ => None,
     }
 }
 
@@ -78,26 +69,14 @@ fn head(event: &Event) -> Event {
     }
 }
 
-/// The message of such an event is its object, followed by text about nodes.
-fn of_partitions(view: &AclView, event: &Event) -> Option<Event> {
-    let partitions = of_visible_topics(view, &event.partitions);
-    let (topic, ranges) = partitions.first_key_value()?;
-    let object = match partitions.values().flat_map(|ranges| numbers(ranges)).count() {
-        1 => format!("{topic}-{ranges}"),
-        several => format!("{several} partitions"),
-    };
-    let message = format!("{object}{}", event.message.strip_prefix(&event.object.to_string())?);
+fn of_partitions(view: &AclView, event: &Event, change: &str) -> Option<Event> {
+    let visible = Some(of_visible_topics(view, &event.partitions)).filter(|topics| !topics.is_empty())?;
+    let Event { object, message, partitions, .. } = Event::of_partitions(visible, change.to_owned());
     let changes = event.changes.iter().filter_map(|change| {
         let partitions = of_visible_topics(view, &change.partitions);
         (!partitions.is_empty()).then(|| PartitionChange { partitions, ..change.clone() })
     });
-    Some(Event {
-        object: Object::Other(object),
-        message,
-        partitions,
-        changes: changes.collect(),
-        ..head(event)
-    })
+    Some(Event { object, message, partitions, changes: changes.collect(), ..head(event) })
 }
 
 fn of_retention(view: &AclView, event: &Event) -> Option<Event> {

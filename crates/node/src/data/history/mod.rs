@@ -9,7 +9,7 @@
 mod reading;
 mod watching;
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -239,43 +239,39 @@ impl History {
         drop(known);
         for group in new {
             let node = self.context.id();
-            self.record_group_event(EventKind::ReplicaDamaged, group, |object| {
-                format!("{object}: the replica on node {node} is corrupt or has stopped; see the node's log")
-            });
+            let change = format!("the replica on node {node} is corrupt or has stopped; see the node's log");
+            self.record_group_event(EventKind::ReplicaDamaged, group, change);
         }
     }
 
     /// Records that replicas of a group differ.
     pub fn record_difference(&self, group: GroupId, difference: &Difference) {
-        self.record_group_event(EventKind::ReplicasDiffer, group, |object| {
-            format!(
-                "{object}: {} from offset {} on, although their checksums are right",
-                difference.in_words(),
-                difference.from_offset
-            )
-        });
+        let (what, offset) = (difference.in_words(), difference.from_offset);
+        let change = format!("{what} from offset {offset} on, although their checksums are right");
+        self.record_group_event(EventKind::ReplicasDiffer, group, change);
     }
 
     /// Records that the replicas of a group do not differ any more.
     pub fn record_agreement(&self, group: GroupId) {
-        self.record_group_event(EventKind::ReplicasAgree, group, |object| {
-            format!("{object}: the replicas that differed match again")
-        });
+        let change = "the replicas that differed match again".to_owned();
+        self.record_group_event(EventKind::ReplicasAgree, group, change);
     }
 
     /// Records an event of a partition, or of the metadata. Does nothing if the partition's topic was deleted.
-    fn record_group_event(&self, kind: EventKind, group: GroupId, message: impl FnOnce(&str) -> String) {
-        let image = self.context.metadata.image();
-        let partition = image.partition(group).map(|(topic, index, _)| (topic.name.clone(), index));
-        let object = match &partition {
-            Some((topic, index)) => format!("{topic}-{index}"),
-            None if group == METADATA_GROUP => METADATA_NAME.to_owned(),
-            None => return,
-        };
-        let touched = |(topic, index)| (topic, chronik_admin_types::v1::ranges(&BTreeSet::from([index])));
-        let partitions = partition.map(touched).into_iter().collect();
-        let event = self.recorder.event(Object::Other(object.clone()), message(&object));
-        self.recorder.record(Entry::Event(Event { kind, partitions, ..event }));
+    fn record_group_event(&self, kind: EventKind, group: GroupId, change: String) {
+        let Event { object, message, partitions, detail, .. } =
+            match self.context.metadata.image().partition(group) {
+                Some((topic, index, _)) => {
+                    Event::of_partitions([(topic.name.clone(), index.to_string())].into(), change)
+                }
+                None if group == METADATA_GROUP => {
+                    let message = format!("{METADATA_NAME}: {change}");
+                    Event { object: Object::Other(METADATA_NAME.to_owned()), message, ..Event::default() }
+                }
+                None => return,
+            };
+        let event = self.recorder.event(object, message);
+        self.recorder.record(Entry::Event(Event { kind, partitions, detail, ..event }));
     }
 }
 
