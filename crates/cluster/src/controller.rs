@@ -51,8 +51,8 @@ use super::voters::VoterSelector;
 use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
-    Broker, BrokerId, Command, FIRST_INCARNATION, MetadataError, MetadataImage, MoveRequest, Operation,
-    OperationKind, OperationResult, OperationState, Partition, Replica,
+    Broker, BrokerId, Command, FIRST_INCARNATION, FailureReason, MetadataError, MetadataImage, MoveRequest,
+    Operation, OperationKind, OperationResult, OperationState, Partition, Replica,
 };
 use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
@@ -518,7 +518,8 @@ fn is_stale_move(e: &ProposalError) -> bool {
 
 /// Returns the result of a partition's move; `None` while it is in progress.
 fn move_result(image: &MetadataImage, group: GroupId, wanted: &[BrokerId]) -> Option<OperationResult> {
-    let failed = |reason: &str| Some(OperationResult::Failed { reason: reason.to_owned() });
+    let failed =
+        |reason: &str| Some(OperationResult::Failed { reason: FailureReason::Other(reason.to_owned()) });
     let Some((_, _, partition)) = image.partition(group) else {
         return failed("the partition was deleted");
     };

@@ -57,7 +57,7 @@ pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{FIRST_LEVEL, LEVELS, Level, MIN_SERVING_LEVEL, SAFEGUARD_LEVEL, level_of};
 pub use node_settings::NodeSettings;
-pub use operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
+pub use operation::{FailureReason, Operation, OperationKind, OperationResult, OperationState, Progress};
 pub use partition::{
     AbortedAfter, FIRST_PARTITION_GROUP, GroupId, METADATA_GROUP, Move, Partition, Recovery, Replica,
     Restoring, brokers_of,

@@ -79,6 +79,42 @@ impl fmt::Display for OperationKind {
     }
 }
 
+/// Why an operation has failed. The log and snapshots store only the text, whose beginning is therefore a fixed format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+pub enum FailureReason {
+    /// Another operation has replaced it. The text names that operation.
+    Superseded(String),
+    /// Any other cause, with its remedy.
+    Other(String),
+}
+
+const SUPERSEDED: &str = "superseded by ";
+
+impl From<String> for FailureReason {
+    fn from(stored: String) -> Self {
+        match stored.strip_prefix(SUPERSEDED) {
+            Some(successor) => Self::Superseded(successor.to_owned()),
+            None => Self::Other(stored),
+        }
+    }
+}
+
+impl From<FailureReason> for String {
+    fn from(reason: FailureReason) -> Self {
+        reason.to_string()
+    }
+}
+
+impl fmt::Display for FailureReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Superseded(successor) => write!(f, "{SUPERSEDED}{successor}"),
+            Self::Other(text) => f.write_str(text),
+        }
+    }
+}
+
 /// How an operation ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -88,7 +124,7 @@ pub enum OperationResult {
     /// It cannot be carried out.
     Failed {
         /// Why, and what to do.
-        reason: String,
+        reason: FailureReason,
     },
     /// The operator ended it.
     Cancelled,
@@ -105,7 +141,7 @@ pub enum OperationState {
     /// It could not be carried out.
     Failed {
         /// Why, and what to do.
-        reason: String,
+        reason: FailureReason,
     },
     /// The operator ended it.
     Cancelled,

@@ -13,7 +13,7 @@ use super::{Controller, is_stale_move};
 use crate::ProposalError;
 use crate::leaders::may_lead;
 use crate::view::{requests, spares_pinned};
-use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, Operation, OperationResult};
+use chronik_metadata::{BrokerId, FailureReason, MetadataImage, MoveRequest, Operation, OperationResult};
 use chronik_planner::{Goal, Plan};
 
 /// How many plans a rebalance may have. Each one begins where the last one ended, and nearly always one is enough.
@@ -118,7 +118,7 @@ fn outcome(plan: &Plan, silent: Option<BrokerId>) -> OperationResult {
             "node {node} did not report its load, so leaders are balanced by count only; rebalance again when it responds"
         ),
     };
-    OperationResult::Failed { reason }
+    OperationResult::Failed { reason: FailureReason::Other(reason) }
 }
 
 #[cfg(test)]
@@ -129,6 +129,8 @@ mod tests {
     fn a_rebalance_is_not_done_while_the_loads_are_unknown() {
         assert_eq!(outcome(&Plan::default(), None), OperationResult::Done);
         let result = outcome(&Plan::default(), Some(3));
-        assert!(matches!(result, OperationResult::Failed { reason } if reason.starts_with("node 3 ")));
+        assert!(
+            matches!(result, OperationResult::Failed { reason } if reason.to_string().starts_with("node 3 "))
+        );
     }
 }

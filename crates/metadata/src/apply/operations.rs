@@ -8,7 +8,7 @@ use crate::command::{Command, MoveRequest, Outcome};
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
 use crate::level::PLACEMENT_LEVEL;
-use crate::operation::{Operation, OperationKind, OperationResult, OperationState, Progress};
+use crate::operation::{FailureReason, Operation, OperationKind, OperationResult, OperationState, Progress};
 use crate::partition::GroupId;
 use crate::topic_config::readable;
 use crate::topic_name::CLUSTER_HISTORY;
@@ -16,11 +16,10 @@ use crate::topic_name::CLUSTER_HISTORY;
 /// How many operations are remembered after their end.
 const MAX_FINISHED_OPERATIONS: usize = 20;
 
-/// How the reason of a superseded operation begins.
-const SUPERSEDED: &str = "superseded by";
-
 fn superseded_by(kind: &OperationKind) -> OperationResult {
-    OperationResult::Failed { reason: format!("{SUPERSEDED} {kind}; moves in progress continue") }
+    OperationResult::Failed {
+        reason: FailureReason::Superseded(format!("{kind}; moves in progress continue")),
+    }
 }
 
 impl MetadataImage {
@@ -39,7 +38,7 @@ impl MetadataImage {
         newest_first.next().filter(is_removal)?;
         newest_first.find(|operation| !is_removal(operation)).filter(|operation| {
             operation.kind.joined_node().is_some()
-                && matches!(&operation.state, OperationState::Failed { reason } if reason.starts_with(SUPERSEDED))
+                && matches!(&operation.state, OperationState::Failed { reason: FailureReason::Superseded(_) })
         })
     }
 

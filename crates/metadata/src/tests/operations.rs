@@ -100,7 +100,10 @@ fn the_removal_of_a_dead_node_ends_what_would_keep_it_waiting() {
         assert!(image.broker(3).is_none(), "it is out at once");
         let ended = image.operation(first.id).unwrap();
         assert_eq!(ended.finished_ms, Some(second.started_ms));
-        let reason = "superseded by the forced removal of node 3; moves in progress continue".to_owned();
+        let stored =
+            serde_json::json!("superseded by the forced removal of node 3; moves in progress continue");
+        let reason = serde_json::from_value::<crate::FailureReason>(stored.clone()).unwrap();
+        assert_eq!(serde_json::json!(reason), stored);
         assert_eq!(ended.state, OperationResult::Failed { reason }.into());
     }
 }
@@ -117,7 +120,9 @@ fn a_removal_that_is_rejected_ends_nothing() {
 
 #[test]
 fn a_removal_that_does_not_end_well_gives_the_node_back() {
-    for result in [OperationResult::Cancelled, OperationResult::Failed { reason: "no disk".into() }] {
+    for result in
+        [OperationResult::Cancelled, OperationResult::Failed { reason: "no disk".to_owned().into() }]
+    {
         let mut image = cluster(3);
         image.apply(start(removal(3, false))).unwrap();
         assert_eq!(refusal(&mut image, end(1, OperationResult::Done)), "invalid_request");

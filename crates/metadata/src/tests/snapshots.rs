@@ -173,7 +173,7 @@ fn the_new_commands_and_refusals_are_readable_json() {
         image.apply(start(removal(9, false))),
         image.apply(start(removal(2, false))),
         image.apply(start(rebalance())),
-        image.apply(end(1, OperationResult::Failed { reason: "why".into() })),
+        image.apply(end(1, OperationResult::Failed { reason: "why".to_owned().into() })),
         image.apply(Command::FinishMove { read_replicas: Vec::new(), group: 1, target: vec![] }),
     ];
     for result in results {

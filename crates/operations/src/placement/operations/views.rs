@@ -136,7 +136,7 @@ impl Placement {
             },
             OperationState::Failed { reason } => OperationView {
                 state: State::Failed,
-                message: reason.clone(),
+                message: reason.to_string(),
                 ..self.with_progress(operation, view)
             },
             OperationState::Cancelled => OperationView {
