@@ -158,7 +158,49 @@ impl Method {
             Self::ProposeMetadata | Self::HandOver | Self::Relay | Self::ReadIndex | Self::Clock => {
                 Class::Control
             }
-            _ => Class::Bulk,
+            Self::Produce
+            | Self::ListOffset
+            | Self::DeleteRecords
+            | Self::Report
+            | Self::Admin
+            | Self::Survey
+            | Self::Vouch
+            | Self::Logs
+            | Self::Fingerprints
+            | Self::History
+            | Self::Past
+            | Self::Traffic
+            | Self::Clients
+            | Self::Echo
+            | Self::Scrub
+            | Self::Scrubbed
+            | Self::Groups
+            | Self::Effect
+            | Self::UndeleteRecords
+            | Self::LogMarks
+            | Self::UndoDeletions
+            | Self::DiskUsage
+            | Self::Usage
+            | Self::Cleaned
+            | Self::Register
+            | Self::WriteMarkers
+            | Self::Unfinished
+            | Self::AbortTransaction
+            | Self::TransactionOutcomes
+            | Self::SurvivingMarkers
+            | Self::CompareMarkers
+            | Self::Rewinds
+            | Self::Link
+            | Self::Fence
+            | Self::BatchChecksums
+            | Self::ArchivedOffsets
+            | Self::RelistArchive
+            | Self::FlushArchive
+            | Self::RecordOffsets
+            | Self::ReadRecords
+            | Self::ShareState
+            | Self::ShareLocks
+            | Self::ShareAcknowledge => Class::Bulk,
         }
     }
 }

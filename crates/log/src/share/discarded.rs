@@ -17,7 +17,7 @@ pub(super) const SHORT_LIST: usize = 1_000;
 /// The most ranges in a list that has outgrown that.
 pub(super) const LONG_LIST: usize = 10_000;
 
-/// Why records were discarded. The numbers are stored.
+/// Why records were discarded. The numbers are stored, and the variants must stay in their order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::VariantArray)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {

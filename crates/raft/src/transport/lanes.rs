@@ -25,7 +25,8 @@ const MAX_SMALL_BYTES: usize = 256 * 1024;
 const MAX_MEDIUM_BYTES: usize = 2 * FRAME_BYTES + MAX_SMALL_BYTES;
 
 /// The priority of a message on a bulk stream. All lanes but the first are *paced*: their frames travel in
-/// pieces, and wait for the stream's window.
+/// pieces, and wait for the stream's window. The order of the variants is that of their numbers, which are sent
+/// between nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::VariantArray)]
 pub enum Lane {
     /// Pings, most calls, and small new entries.
