@@ -89,12 +89,13 @@ impl RestoreArgs {
             reason: self.change.reason.clone(),
         };
         let mut restored = client.send_until_complete(&RESTORE, &request).await?;
+        let has_created_topics = restored.topics.iter().any(|topic| topic.obstacle.is_none());
         let mut interruption = None;
         if !request.dry_run && !request.follow {
             interruption = wait(&client, call.session.console, self.timeout, &mut restored).await?;
         }
         let shown = |width| {
-            let mut out = render_restored(&restored, &request, width);
+            let mut out = render_restored(&restored, &request, has_created_topics, width);
             for note in &restored.notes {
                 hanging(&mut out, "Note: ", note, width);
             }
@@ -174,7 +175,13 @@ const TOPICS: [Column; 5] = [
     prose("NOT RESTORED", 1),
 ];
 
-fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Option<u16>) -> String {
+/// `has_created_topics` refers to the node's response: the wait for the records adds obstacles to topics that exist.
+fn render_restored(
+    restored: &RestoreResult,
+    request: &RestoreRequest,
+    has_created_topics: bool,
+    width: Option<u16>,
+) -> String {
     let dry_run = request.dry_run;
     if restored.topics.is_empty() && request.follow && request.accept_loss {
         let outcome = match (restored.warnings.is_empty(), dry_run) {
@@ -200,7 +207,8 @@ fn render_restored(restored: &RestoreResult, request: &RestoreRequest, width: Op
     });
     let mut out = render(&TOPICS, rows, width);
     out.push('\n');
-    if restored.topics.iter().all(|topic| topic.obstacle.is_some()) {
+    let waits_at_gap = has_created_topics && restored.needs_acceptance;
+    if !waits_at_gap && restored.topics.iter().all(|topic| topic.obstacle.is_some()) {
         line(&mut out, format_args!("No topic is restored."));
         return out;
     }
@@ -263,6 +271,25 @@ mod tests {
     }
 
     #[test]
+    fn a_restore_that_waits_at_a_gap_in_every_topic_reports_what_it_has_restored() {
+        let topic =
+            RestoredTopic { topic: "a".into(), partitions: 1, records: 9, missing: 0, obstacle: None };
+        let mut restored =
+            RestoreResult { cluster: "c".into(), topics: vec![topic], users: 1, ..RestoreResult::default() };
+        let stop = StoppedRestore { topic: "a".into(), partition: 0, cause: "gone".into(), missing: 1 };
+        progress(
+            &BackupStatus { stopped: vec![stop], ..BackupStatus::default() },
+            &["a".into()],
+            &mut restored,
+        );
+        let [stopped, rejected] = [true, false].map(|has_created_topics| {
+            render_restored(&restored, &RestoreRequest::default(), has_created_topics, None)
+        });
+        assert!(stopped.ends_with("They come from cluster c, with 1 user.\n"), "{stopped}");
+        assert!(rejected.ends_with("No topic is restored.\n"), "{rejected}");
+    }
+
+    #[test]
     fn restored_topics_are_listed_with_what_is_missing() {
         let topic = |topic: &str, records, missing, obstacle: Option<&str>| RestoredTopic {
             topic: topic.into(),
@@ -285,7 +312,7 @@ mod tests {
         };
         insta::assert_snapshot!(
             "restored",
-            at_each_width(|width| render_restored(&restored, &RestoreRequest::default(), width))
+            at_each_width(|width| render_restored(&restored, &RestoreRequest::default(), true, width))
         );
     }
 }
