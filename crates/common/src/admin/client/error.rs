@@ -1,7 +1,7 @@
 //! The errors of the admin client.
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
-use chronik_admin_types::ErrorCode::{AclDenied, Starting, UnboundKeyRequired};
+use chronik_admin_types::ErrorCode::{AclDenied, NotFound, Starting, UnboundKeyRequired};
 use chronik_admin_types::Problem;
 
 /// A failed attempt to reach one node.
@@ -124,7 +124,7 @@ fn describe_problem(
         format!("{detail}; {hint}")
     } else if title == TOKEN_REJECTED || *status == 403 {
         format!("{url} rejected the request: {detail}; {hint}")
-    } else if hint.contains("the routes are") || detail.starts_with("invalid request body: unknown field") {
+    } else if *code == NotFound || detail.starts_with("invalid request body: unknown field") {
         // This client composes its requests itself, so the node's advice on routes and fields does not help the user.
         format!("{url} {verdict}: {detail}; the node may run an older version, see chronikctl node list")
     } else {

@@ -237,8 +237,8 @@ impl DeleteArgs {
             Some(client.send(&DELETE_GROUP, [group], &request).await?.message).filter(|_| client.is_bound());
         let verb = if dry_run { "could be" } else { "is" };
         let mut text = String::new();
-        match message.as_ref().and_then(|it| it.strip_prefix("group ")) {
-            Some(rest) => line(&mut text, format_args!("Group {rest}.")),
+        match message.as_ref().and_then(|it| it.split_at_checked(1)) {
+            Some((first, rest)) => line(&mut text, format_args!("{}{rest}.", first.to_uppercase())),
             None => line(&mut text, format_args!("Group {group} {verb} deleted.")),
         }
         let deleted = Deleted { group: group.clone(), dry_run, message };
