@@ -39,8 +39,6 @@ mod outside;
 mod placeholders;
 pub mod policy;
 mod principal_mapping;
-#[cfg(test)]
-mod reference;
 mod resolve;
 mod secrets;
 mod section;

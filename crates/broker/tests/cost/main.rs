@@ -15,7 +15,7 @@ mod subject;
 use std::env::var;
 use std::path::Path;
 
-use chronik_kafka::schema::inflation::{Fixture, Inflation, charged_bytes, inflations};
+use chronik_kafka::testing::inflation::{Fixture, Inflation, charged_bytes, inflations};
 use chronik_log::BatchBuilder;
 use kafka_protocol::messages::ApiKey;
 

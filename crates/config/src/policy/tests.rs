@@ -4,7 +4,7 @@ use strum::IntoEnumIterator;
 
 use super::*;
 use crate::NodeConfig;
-use crate::reference::{configured, names, origin};
+use crate::tests::reference::{configured, names, origin};
 
 /// The settings that may differ between nodes. A setting belongs here only if a node that lacks it can neither delete
 /// nor expose anything by its default.

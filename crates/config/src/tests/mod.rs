@@ -1,5 +1,6 @@
 //! Tests of the configuration: files and variables, and what results from them.
 
+pub(crate) mod reference;
 mod shared;
 
 use std::path::{Path, PathBuf};

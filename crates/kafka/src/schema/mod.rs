@@ -40,8 +40,6 @@ pub(crate) mod transactions;
 pub(crate) mod topic_id;
 mod transcode;
 
-#[cfg(any(test, feature = "testing"))]
-pub mod inflation;
 #[cfg(test)]
 mod tests;
 
@@ -107,17 +105,17 @@ pub(crate) const MAX_STRING_BYTES: u64 = i16::MAX as u64;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Schema {
     flexible_since: i16,
-    fields: &'static [Field],
+    pub(crate) fields: &'static [Field],
 }
 
 /// A field that is present in versions `min..=max`. Optional fields have a tag (KIP-482).
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Field {
-    name: &'static str,
-    min: i16,
-    max: i16,
-    tag: Option<u32>,
-    kind: Kind,
+    pub(crate) name: &'static str,
+    pub(crate) min: i16,
+    pub(crate) max: i16,
+    pub(crate) tag: Option<u32>,
+    pub(crate) kind: Kind,
     /// The encoded value that [`Schema::transcode`] writes for a version that lacks the field.
     default: &'static [u8],
     /// Writes the field that versions without this one have in its place, from this field's encoded value.

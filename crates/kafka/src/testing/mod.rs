@@ -12,6 +12,7 @@
 #![cfg_attr(not(test), allow(dead_code, reason = "only the tests of this crate use all of it"))]
 
 pub(crate) mod fake;
+pub mod inflation;
 pub(crate) mod samples;
 
 use std::{

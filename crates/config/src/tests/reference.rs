@@ -8,11 +8,11 @@ use std::path::Path;
 
 use strum::IntoEnumIterator;
 
-use super::declaration::Values;
-use super::section::SourceFile;
-use super::{Environment, Flags, NodeConfig, file, outside, resolve};
+use crate::declaration::Values;
+use crate::section::SourceFile;
+use crate::{Environment, Flags, NodeConfig, file, outside, resolve};
 
-const BEGIN: &str = "<!-- settings: generated, see crates/config/src/reference.rs -->\n";
+const BEGIN: &str = "<!-- settings: generated, see crates/config/src/tests/reference.rs -->\n";
 const END: &str = "<!-- end of settings -->\n";
 /// Settings that the file of a standalone node cannot contain.
 const ELSEWHERE: [&str; 5] = ["admin_api_key", "cluster.seed_nodes", "join_secret", "listeners", "peers"];
@@ -146,7 +146,7 @@ const SETTINGS: [Setting; 49] = [
 
 /// Returns `SETTINGS` and the settings that have a declaration, by name.
 fn settings() -> Vec<Setting> {
-    let declared = super::settings::ALL.iter().map(|declared| {
+    let declared = crate::settings::ALL.iter().map(|declared| {
         let (takes, example) = match declared.values {
             Values::Integer { min, max, default } => (Takes::Number(min, max), default.to_string()),
             Values::RetentionLimit(default) => (Takes::Limit, default.to_string()),
@@ -165,12 +165,12 @@ fn settings() -> Vec<Setting> {
 }
 
 /// The names of all settings.
-pub(super) fn names() -> Vec<&'static str> {
+pub(crate) fn names() -> Vec<&'static str> {
     settings().iter().map(|setting| setting.name).collect()
 }
 
 /// Returns the configuration that results from a file's text and from variables.
-pub(super) fn configured(text: &str, variables: &[(&str, &str)]) -> Result<NodeConfig, super::ConfigError> {
+pub(crate) fn configured(text: &str, variables: &[(&str, &str)]) -> Result<NodeConfig, crate::ConfigError> {
     let below = file::parse_file(&SourceFile { name: "node.toml".into(), text: text.into() })?;
     let environment = variables.iter().copied().collect::<Environment>().or("HOSTNAME", "n1");
     let outside = outside::from_environment(&environment)?;
@@ -213,7 +213,7 @@ fn in_file(name: &str, value: &str) -> String {
     }
 }
 
-pub(super) fn origin(config: &NodeConfig, name: &str) -> String {
+pub(crate) fn origin(config: &NodeConfig, name: &str) -> String {
     let view = config.view();
     view.entries.into_iter().find(|entry| entry.name == name).map(|entry| entry.origin).unwrap_or_default()
 }
@@ -230,8 +230,8 @@ fn table() -> String {
             .map_or_else(|| format!("`{}`", of_alone().expect(setting.name)), ToOwned::to_owned);
         let variable = setting.variable.map_or_else(String::new, |name| format!("`{name}`"));
         let Setting { name, takes, meaning, .. } = setting;
-        let live = if super::live::names().contains(name) { "yes" } else { "" };
-        let is_cluster_wide = super::policy::Setting::iter().any(|it| it.keys().contains(name));
+        let live = if crate::live::names().contains(name) { "yes" } else { "" };
+        let is_cluster_wide = crate::policy::Setting::iter().any(|it| it.keys().contains(name));
         let scope = if is_cluster_wide && *name != "listeners" {
             " [Cluster-wide](#cluster-wide-settings)."
         } else {

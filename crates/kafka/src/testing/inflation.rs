@@ -12,11 +12,11 @@ use kafka_protocol::messages::ApiKey;
 use rand::{RngExt, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 use uuid::Uuid;
 
-use super::{Field, Kind, Malformed, Reader};
+use super::samples::{SAMPLES, Sample};
 use crate::{
     budget::ELEMENT_BYTES,
     request::Incoming,
-    testing::samples::{SAMPLES, Sample},
+    schema::{Field, Kind, Malformed, Reader},
 };
 
 /// The length of a lengthened string: nearly the limit of the protocol.
