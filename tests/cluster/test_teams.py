@@ -191,6 +191,7 @@ REQUESTS = {
     ],
     "GET topics/{topic}/clients": ["topics/$.@/clients", "topics/dlq.$/clients"],
     "POST topics/{topic}/records/offsets": [("topics/$.@/records/offsets", {})],
+    "POST topics/{topic}/records/partitioning": [("topics/$.@/records/partitioning", {})],
     "POST topics/{topic}/records/producer": [("topics/$.@/records/producer", {})],
     "POST topics/{topic}/records/read": [("topics/$.@/records/read", {"partition": 0, "offset": 0})],
     "POST topics/{topic}/records/write": [("topics/$.@/records/write", {"partition": 0, "records": [{"value": "new"}]})],

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{
-    Access, AclRule, AuditAction, Endpoint, HttpMethod, RecordBytes, RecordHeader, Resource, Scope,
-    SearchFilter,
+    Access, AclRule, AuditAction, Endpoint, HttpMethod, Partitioning, RecordBytes, RecordHeader, Resource,
+    Scope, SearchFilter,
 };
 
 /// Looks up the start and end offsets of partitions, and the offsets at a time.
@@ -38,6 +38,15 @@ pub const NEW_PRODUCER: Endpoint<ProducerRequest, ProducerInfo> = Endpoint::chan
 )
 .acl(AclRule::Topic(Operation::Write))
 .describe("records", "Allocate a producer id, with which writes are safe to repeat.");
+/// Recognises the partitioner of a topic's producers.
+pub const RECOGNISE_PARTITIONER: Endpoint<PartitioningRequest, Partitioning> = Endpoint::read_with_body(
+    "/admin/v1/topics/{topic}/records/partitioning",
+    Access::WriteRecords,
+    &[Resource::Topic(Scope::Path("topic"))],
+    "{}",
+)
+.acl(AclRule::Topic(Operation::Write))
+.describe("records", "Recognise the partitioner of a topic's producers from a sample of its keys.");
 /// Appends records to a partition as one batch.
 pub const WRITE_RECORDS: Endpoint<WriteRecordsRequest, WrittenRecords> = Endpoint::change(
     HttpMethod::Post,
@@ -223,6 +232,14 @@ pub struct ProducerInfo {
     /// A new producer id; absent for a dry run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub producer_id: Option<i64>,
+}
+
+/// `POST /admin/v1/topics/{topic}/records/partitioning`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PartitioningRequest {
+    /// The request fails with `topic_replaced` unless the topic has this id.
+    pub topic_id: Option<String>,
 }
 
 /// `POST /admin/v1/topics/{topic}/records/write`. The records become one batch: all are written, or none.

@@ -39,6 +39,8 @@ use access_log::{Access, AccessLog};
 
 /// The most pages that a node holds at a time, from the request until the response is sent.
 const MAX_PAGES: usize = 16;
+/// The pages that a sample of a topic's keys counts as.
+const SAMPLE_PAGES: usize = 4;
 /// The most bytes of write requests that a node holds at a time.
 const MAX_WRITING: usize = 128 << 20;
 /// How long a request waits for its share of these limits.
@@ -85,6 +87,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::json_with_body(&RECORD_OFFSETS).raw(record_offsets),
         Route::json_with_body(&v1::READ_RECORDS).raw(read_records),
         Route::json_with_body(&NEW_PRODUCER).raw(new_producer),
+        Route::json_with_body(&v1::RECOGNISE_PARTITIONER).raw(recognise_partitioner),
         Route::json_with_body(&v1::WRITE_RECORDS).raw(write_records),
     ]
 }
@@ -145,6 +148,12 @@ async fn new_producer(call: Call, Name(topic): Name, body: Body) -> Result<Respo
         call.begin_access(WRITE_RECORDS, &topic, None).fail(error.code.as_str());
     }
     Ok(Json(producer?).into_response())
+}
+
+async fn recognise_partitioner(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {
+    let request = read(&call.declaration, body).await?;
+    let _permit = acquire(&call.record_requests.pages, SAMPLE_PAGES).await?;
+    Ok(Json(call.record_access.clone().partitioning(&topic, request, &call.caller).await?).into_response())
 }
 
 async fn write_records(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {

@@ -96,6 +96,7 @@ async fn records_need_a_right_and_internal_topics_the_role_admin() {
         for (path, body, expected) in [
             ("orders/records/offsets", "", reads),
             ("orders/records/read", READ, reads),
+            ("orders/records/partitioning", "", writes),
             ("orders/records/producer", "", writes),
             ("orders/records/write", WRITE, writes),
             ("__cluster_history/records/offsets", "", reads_internal),

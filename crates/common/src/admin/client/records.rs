@@ -4,8 +4,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    Endpoint, NEW_PRODUCER, ProducerInfo, ProducerRequest, READ_RECORDS, RECORD_OFFSETS, ReadRecordsRequest,
-    RecordOffsets, RecordOffsetsRequest, RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
+    Endpoint, NEW_PRODUCER, Partitioning, PartitioningRequest, ProducerInfo, ProducerRequest, READ_RECORDS,
+    RECOGNISE_PARTITIONER, RECORD_OFFSETS, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
+    RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -54,6 +55,15 @@ impl AdminClient {
         request: &ProducerRequest,
     ) -> Result<ProducerInfo, AdminError> {
         self.records_call(&NEW_PRODUCER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
+    }
+
+    /// Recognises the partitioner of a topic's producers. Needs the right `records:write`.
+    pub async fn partitioning(
+        &self,
+        topic: &str,
+        request: &PartitioningRequest,
+    ) -> Result<Partitioning, AdminError> {
+        self.records_call(&RECOGNISE_PARTITIONER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
     }
 
     /// Writes records, at most once. They may have been written after [`AdminError::ResponseLost`],

@@ -10,10 +10,10 @@ use clap::{ArgGroup, Args, value_parser};
 
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
+use crate::support::records::header;
 use crate::support::records::print::PrintArgs;
 use crate::support::records::range::RangeArgs;
 use crate::support::records::scan::{Choose, Scan};
-use crate::support::records::{header, partitioner};
 
 /// The arguments of `topic search`.
 #[derive(Debug, Clone, Args)]
@@ -85,7 +85,9 @@ impl SearchArgs {
             let counts =
                 self.earlier_partitions.iter().copied().filter(|earlier| *earlier < count).chain([count]);
             counts
-                .flat_map(|count| partitioner::candidates(key.as_deref().unwrap_or_default(), count))
+                .flat_map(|count| {
+                    chronik_partitioner::usual_partitions(key.as_deref().unwrap_or_default(), count)
+                })
                 .collect()
         };
         let choose = key.is_some().then_some::<Choose<'_>>(&candidates);

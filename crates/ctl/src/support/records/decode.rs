@@ -18,12 +18,10 @@ pub(super) enum Part {
     Undecoded(Undecoded),
 }
 
-/// The fields that decoding adds to a line of JSON.
-#[derive(Default, Serialize)]
+/// The outcomes for the key and the value of a record.
+#[derive(Default)]
 pub(super) struct Parts {
-    #[serde(rename = "key_decoded", skip_serializing_if = "Option::is_none")]
     pub key: Option<Part>,
-    #[serde(rename = "value_decoded", skip_serializing_if = "Option::is_none")]
     pub value: Option<Part>,
 }
 

@@ -4,19 +4,20 @@
 //!   and [`summary`] reports what was not read. [`fields`] compares the fields of values, and [`conditions`] finds
 //!   misread syntax.
 //! - `produce` splits its input into [`lines`], turns each into a record ([`parse`]), and passes them to the
-//!   [`writer`]. [`expiry`] finds those that retention would delete at once.
+//!   [`writer`]. [`expiry`] finds those that retention would delete at once. [`json_line`] reads the JSON of `consume`,
+//!   in which a [`checksum`] reveals an edit of a decoded value.
 //! - [`discarded`] prints the records that a share group has discarded.
 //! - [`decode`] turns keys and values that have a schema into JSON.
-//! - [`partitioner`] maps keys to partitions as Kafka's clients do.
 
+mod checksum;
 mod conditions;
 mod decode;
 pub(crate) mod discarded;
 pub(crate) mod expiry;
 mod fields;
+mod json_line;
 pub(crate) mod lines;
 pub(crate) mod parse;
-pub(crate) mod partitioner;
 pub(crate) mod print;
 pub(crate) mod range;
 pub(crate) mod scan;
@@ -33,7 +34,7 @@ use chronik_common::admin::command::Console;
 /// The most requests that a command has in flight.
 const PARALLEL_REQUESTS: usize = 6;
 /// The pause before a failed request is repeated, and between the polls of `--follow`.
-const PAUSE: Duration = Duration::from_millis(200);
+pub(crate) const PAUSE: Duration = Duration::from_millis(200);
 
 /// Reads `NAME=VALUE`, or `NAME` for a header without a value.
 pub(crate) fn header(text: &str) -> RecordHeader {

@@ -2,15 +2,12 @@
 //!
 //! Must never: quote the line in an error, because errors end up in logs.
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use chronik_admin_types::v1::{NewRecord, RecordBytes, RecordHeader};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
-use serde::de::IgnoredAny;
-use serde::{Deserialize, Deserializer};
-use serde_json::error::Category;
 
-use super::header;
+use super::{header, json_line};
 
 /// How lines become records.
 #[derive(Debug, Clone, Default, Args)]
@@ -46,34 +43,36 @@ pub enum LineFormat {
     Json,
 }
 
-/// A line of `topic consume -o json`.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct JsonLine {
-    #[serde(default, rename = "topic")]
-    _topic: IgnoredAny,
-    #[serde(default, rename = "offset")]
-    _offset: IgnoredAny,
-    #[serde(default, rename = "key_decoded")]
-    _key_decoded: IgnoredAny,
-    #[serde(default, rename = "value_decoded")]
-    _value_decoded: IgnoredAny,
-    partition: Option<i32>,
-    timestamp_ms: Option<i64>,
-    key: Option<RecordBytes>,
-    /// A tombstone must be explicit.
-    #[serde(deserialize_with = "required")]
-    value: Option<RecordBytes>,
-    #[serde(default)]
-    headers: Vec<RecordHeader>,
+/// What a line states about its partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Unplaced,
+    /// The user has chosen it.
+    Named(i32),
+    /// The record was read from this partition of a topic with `count` partitions.
+    Copied {
+        partition: i32,
+        count: Option<i32>,
+    },
 }
 
-fn required<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<RecordBytes>, D::Error> {
-    Option::deserialize(deserializer)
+impl Origin {
+    pub(crate) fn partition(self) -> Option<i32> {
+        match self {
+            Self::Unplaced => None,
+            Self::Named(partition) | Self::Copied { partition, .. } => Some(partition),
+        }
+    }
 }
 
-/// A record, and its partition if the line names one.
-pub(crate) type Parsed = (NewRecord, Option<i32>);
+/// The contents of a line.
+#[derive(Debug)]
+pub(crate) struct Parsed {
+    pub record: NewRecord,
+    pub origin: Origin,
+    /// `key` or `value`, if the line has its decoded form without a checksum.
+    pub unverified: Option<&'static str>,
+}
 
 pub(crate) struct Parser {
     format: LineFormat,
@@ -99,14 +98,22 @@ impl Parser {
 
     /// Returns `None` for a blank line between JSON lines.
     pub(crate) fn parse(&self, line: &[u8]) -> Result<Option<Parsed>> {
-        let (mut record, partition) = match self.format {
-            LineFormat::Text => (self.text(line)?, None),
+        let mut parsed = match self.format {
+            LineFormat::Text => {
+                Parsed { record: self.text(line)?, origin: Origin::Unplaced, unverified: None }
+            }
             LineFormat::Json if line.trim_ascii().is_empty() => return Ok(None),
-            LineFormat::Json => json(line)?,
+            LineFormat::Json => json_line::parse(line)?,
         };
-        record.key = record.key.or_else(|| self.key.clone());
-        record.headers.extend(self.headers.iter().cloned());
-        Ok(Some((record, partition)))
+        if parsed.record.key.is_none() && self.key.is_some() {
+            parsed.record.key.clone_from(&self.key);
+            // The source chose the partition without this key.
+            if matches!(parsed.origin, Origin::Copied { .. }) {
+                parsed.origin = Origin::Unplaced;
+            }
+        }
+        parsed.record.headers.extend(self.headers.iter().cloned());
+        Ok(Some(parsed))
     }
 
     fn text(&self, line: &[u8]) -> Result<NewRecord> {
@@ -124,27 +131,12 @@ impl Parser {
     }
 }
 
-fn json(line: &[u8]) -> Result<Parsed> {
-    let JsonLine { partition, timestamp_ms, key, value, headers, .. } =
-        serde_json::from_slice(line).map_err(|error| match error.classify() {
-            Category::Data => anyhow!(
-                r#"it is not a record (column {}); use {{"key": "k", "value": "v"}}, optionally with partition, timestamp_ms and headers, where bytes are a string, null or {{"base64": "..."}}; to write the line itself as the value, use --format text"#,
-                error.column()
-            ),
-            _ => anyhow!("it is not valid JSON (column {}); put each record in one line", error.column()),
-        })?;
-    if timestamp_ms.is_some_and(|ms| ms < -1) {
-        bail!("its timestamp_ms is negative");
-    }
-    Ok((NewRecord { timestamp_ms, key, value, headers }, partition))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     fn parse(args: &LineArgs, line: &str) -> Result<(Option<RecordBytes>, Option<RecordBytes>)> {
-        let (record, _) = Parser::new(args)?.parse(line.as_bytes())?.unwrap();
+        let record = Parser::new(args)?.parse(line.as_bytes())?.unwrap().record;
         Ok((record.key, record.value))
     }
 
@@ -158,14 +150,5 @@ mod tests {
             parse(&LineArgs { empty_as_null: true, ..args }, "k\t").unwrap(),
             (Some("k".into()), None)
         );
-    }
-
-    #[test]
-    fn json_needs_an_explicit_value_and_is_not_quoted_in_errors() {
-        let args = LineArgs { format: LineFormat::Json, ..LineArgs::default() };
-        assert_eq!(parse(&args, r#"{"topic": "t", "offset": 7, "value": null}"#).unwrap(), (None, None));
-        for line in [r#"{"key": "secret"}"#, r#"{"value": "", "secret": 1}"#, r#""secret""#, "secret"] {
-            assert!(!parse(&args, line).unwrap_err().to_string().contains("secret"), "{line}");
-        }
     }
 }

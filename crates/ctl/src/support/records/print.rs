@@ -13,7 +13,9 @@ use chronik_util::screen::visible;
 use clap::Args;
 use jiff::Timestamp;
 use serde::Serialize;
+use serde_json::value::{RawValue, to_raw_value};
 
+use super::checksum;
 use super::decode::{Part, Parts};
 use crate::support::proto_files::ProtoArgs;
 use crate::support::schema_registry::RegistrySettings;
@@ -115,8 +117,17 @@ struct JsonLine<'a> {
     topic: &'a str,
     #[serde(flatten)]
     record: &'a RecordView,
-    #[serde(flatten)]
-    decoded: &'a Parts,
+    /// The partition of a key depends on it, so `topic produce` needs it to copy the record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partition_count: Option<i32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_decoded: Option<Box<RawValue>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_decoded_checksum: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_decoded: Option<Box<RawValue>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value_decoded_checksum: Option<String>,
 }
 
 /// Renders the records of one topic.
@@ -124,6 +135,8 @@ pub(super) struct Printer {
     topic: String,
     format: Format,
     raw: bool,
+    /// The number of the topic's partitions, once it is known.
+    pub partition_count: Option<i32>,
 }
 
 impl Printer {
@@ -150,7 +163,7 @@ impl Printer {
         if args.raw && matches!(format, Format::Json | Format::Hex) {
             return usage("--raw has no effect on json and hex, which keep every byte; remove it");
         }
-        Ok(Self { topic: topic.to_owned(), format, raw: args.raw })
+        Ok(Self { topic: topic.to_owned(), format, raw: args.raw, partition_count: None })
     }
 
     /// Whether this format shows decoded keys and values.
@@ -173,8 +186,8 @@ impl Printer {
         match &self.format {
             Format::Text | Format::Hex => self.line(record, decoded, out),
             Format::Json => {
-                let json = serde_json::to_string(&JsonLine { topic: &self.topic, record, decoded });
-                let json = json.map_err(|error| CommandError::Internal(error.to_string()))?;
+                let json =
+                    self.json(record, decoded).map_err(|error| CommandError::Internal(error.to_string()))?;
                 // JSON escapes some of the characters that a terminal obeys, but not all.
                 out.extend(visible(&json).as_bytes());
                 out.push(b'\n');
@@ -186,6 +199,20 @@ impl Printer {
             }
         }
         Ok(())
+    }
+
+    fn json(&self, record: &RecordView, decoded: &Parts) -> serde_json::Result<String> {
+        let key_decoded = decoded.key.as_ref().map(to_raw_value).transpose()?;
+        let value_decoded = decoded.value.as_ref().map(to_raw_value).transpose()?;
+        serde_json::to_string(&JsonLine {
+            topic: &self.topic,
+            record,
+            partition_count: self.partition_count.filter(|_| record.key.is_some()),
+            key_decoded_checksum: key_decoded.as_deref().map(checksum::of),
+            value_decoded_checksum: value_decoded.as_deref().map(checksum::of),
+            key_decoded,
+            value_decoded,
+        })
     }
 
     fn line(&self, record: &RecordView, decoded: &Parts, out: &mut Vec<u8>) {

@@ -2,11 +2,13 @@
 //! executes it, so a search sends only its matches over the network.
 //!
 //! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match;
-//! - [`write`]: one batch, through the same checks as a Kafka producer's.
+//! - [`write`]: one batch, through the same checks as a Kafka producer's;
+//! - [`partitioning`]: where the topic's producers put keys.
 //!
 //! Must never: decompress or examine records on a thread that serves requests, or log their contents.
 
 mod offsets;
+mod partitioning;
 mod read;
 mod scanner;
 mod write;

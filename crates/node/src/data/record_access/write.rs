@@ -9,7 +9,8 @@ use chronik_admin_types::ErrorCode::{
     InternalTopic, InvalidRecords, InvalidSequence, NoLeader, TimedOut, TopicReadOnly,
 };
 use chronik_admin_types::v1::{
-    NewRecord, ProducerInfo, ProducerRequest, ProducerSequence, WriteRecordsRequest, WrittenRecords,
+    MAX_WRITE_BODY, NewRecord, ProducerInfo, ProducerRequest, ProducerSequence, WriteRecordsRequest,
+    WrittenRecords,
 };
 use chronik_util::{blocking, now_ms};
 use kafka_protocol::error::ResponseError;
@@ -23,6 +24,18 @@ use chronik_metadata::{MetadataImage, Partition, Topic, incoming, max_message_by
 
 /// How long a batch may take to be committed.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The codecs and levels for a batch that is too large, each with the largest batch that it compresses within seconds.
+/// Every consumer reads gzip, so it comes first. The others find repetitions beyond its window of 32 KiB, and each of
+/// the higher levels of zstd has a larger window.
+const COMPRESSIONS: [(Codec, i32, usize); 7] = [
+    (Codec::Gzip, 6, usize::MAX),
+    (Codec::Lz4, 0, usize::MAX),
+    (Codec::Zstd, 3, usize::MAX),
+    (Codec::Zstd, 12, usize::MAX),
+    (Codec::Gzip, 9, 16 << 20),
+    (Codec::Zstd, 19, 16 << 20),
+    (Codec::Zstd, 22, 16 << 20),
+];
 
 impl RecordAccess {
     /// Returns a topic's limits for writes and, unless this is a dry run, a new producer id.
@@ -101,7 +114,7 @@ impl RecordAccess {
         }
     }
 
-    fn writable_topic<'a>(
+    pub(super) fn writable_topic<'a>(
         &self,
         image: &'a MetadataImage,
         name: &str,
@@ -171,15 +184,23 @@ fn build(
     if size <= max_bytes {
         return Ok(batch);
     }
-    let limits = Limits { max_message_bytes: usize::MAX, ..Limits::default() };
-    let rules =
-        Rules { limits, compression: Some(Compression::usual(Codec::Gzip)), now_ms, ..Rules::default() };
-    let compressed = prepare(batch, &rules).ok().map(|(batch, _)| batch);
-    compressed.filter(|batch| batch.len() <= max_bytes).ok_or_else(|| {
+    compress_to_fit(&batch, max_bytes, now_ms).ok_or_else(|| {
         let message = format!(
             "the batch has {size} bytes, and exceeds max.message.bytes = {max_bytes} even when compressed"
         );
         invalid(InvalidRecords, message, "write smaller records, or raise it with chronikctl topic alter")
+    })
+}
+
+/// Returns the batch in the first of [`COMPRESSIONS`] that makes it small enough.
+fn compress_to_fit(batch: &Bytes, max_bytes: usize, now_ms: i64) -> Option<Bytes> {
+    let limits =
+        Limits { max_message_bytes: usize::MAX, max_expanded_bytes: MAX_WRITE_BODY, ..Limits::default() };
+    let affordable = COMPRESSIONS.iter().filter(|(.., largest)| batch.len() <= *largest);
+    affordable.copied().find_map(|(codec, level, _)| {
+        let compression = Some(Compression { codec, level });
+        let rules = Rules { limits: limits.clone(), compression, now_ms, ..Rules::default() };
+        prepare(batch.clone(), &rules).ok().map(|(batch, _)| batch).filter(|batch| batch.len() <= max_bytes)
     })
 }
 
@@ -213,5 +234,31 @@ fn write_error(topic: &str, partition: i32, failure: Failure) -> ServiceError {
             format!("partition {topic}-{partition} did not confirm the write: {message}"),
             "it may have been written; see chronikctl health",
         ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_admin_types::v1::RecordBytes;
+    use chronik_log::BatchHeader;
+    use sha2::{Digest, Sha256};
+
+    use super::*;
+
+    #[test]
+    fn a_batch_gets_the_first_codec_that_makes_it_fit() {
+        let noise = |blocks: u32| -> Vec<u8> {
+            (0..blocks).flat_map(|it| Sha256::digest(it.to_le_bytes())).collect()
+        };
+        let codec = |value: Vec<u8>| {
+            let record = NewRecord { value: Some(RecordBytes(value)), ..NewRecord::default() };
+            let batch = build(&[record], None, 100_000, 0).ok()?;
+            BatchHeader::parse(&batch).unwrap().codec().ok()
+        };
+        assert_eq!(codec(vec![0; 90_000]), Some(Codec::None));
+        assert_eq!(codec(vec![0; 200_000]), Some(Codec::Gzip));
+        assert_eq!(codec(noise(1_500).repeat(3)), Some(Codec::Lz4));
+        assert_eq!(codec(noise(3_000).repeat(3)), Some(Codec::Zstd));
+        assert_eq!(codec(noise(3_200)), None);
     }
 }

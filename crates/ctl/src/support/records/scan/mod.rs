@@ -185,6 +185,7 @@ impl<'a> Scan<'a> {
     async fn read(&mut self, choose: Option<Choose<'_>>) -> Result<(), Stop> {
         let first = self.first_offsets().await?;
         (self.source.topic_id, self.partition_count) = (Some(first.topic_id.clone()), first.partition_count);
+        self.printer.partition_count = Some(first.partition_count);
         self.select(choose);
         // The first response suffices unless a time has to be looked up.
         let mut known = Some(first).filter(|_| self.range.since().is_none());
@@ -433,6 +434,7 @@ impl<'a> Scan<'a> {
         };
         if offsets.partition_count > self.partition_count {
             let earlier_count = std::mem::replace(&mut self.partition_count, offsets.partition_count);
+            self.printer.partition_count = Some(offsets.partition_count);
             for partition in self.chosen(choose) {
                 // All records of a new partition are new. An old one to which the key has moved is read as requested.
                 let is_resolved = partition >= earlier_count;

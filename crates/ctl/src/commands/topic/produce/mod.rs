@@ -1,0 +1,212 @@
+//! `topic produce`: writes one record for each line of its input.
+//!
+//! [`input`] reads the lines of a chunk, [`placement`] chooses their partitions, [`expiry_check`] finds expired records,
+//! and [`report`] states the outcome.
+//!
+//! Must never: end without saying which lines were written; write an expired record, or join lines that end in CR,
+//! without a confirmation.
+
+mod expiry_check;
+mod input;
+mod placement;
+mod report;
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, IsTerminal};
+use std::path::PathBuf;
+use std::pin::pin;
+use std::time::{Duration, Instant};
+
+use chronik_admin_types::v1::{PartitioningRequest, ProducerRequest};
+use chronik_common::admin::command::{CommandError, Report};
+use chronik_partitioner::Partitioner;
+use chronik_util::now_ms;
+use clap::Args;
+
+use crate::support::call::{Call, help_end};
+use crate::support::completion;
+use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::records::lines::Lines;
+use crate::support::records::parse::{LineArgs, Parser};
+use crate::support::records::writer::{Incomplete, Writer};
+use crate::support::records::{PAUSE, cause, notify};
+
+use expiry_check::ExpiryCheck;
+use input::{Input, Line, check_partition};
+use placement::{Need, Placement, PlacementArgs};
+use report::{Failure, Produced, describe};
+
+/// The arguments of `topic produce`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&[
+    "topic produce orders --key order-17 --header source=manual",
+    "topic produce orders --key-separator : --file orders.txt",
+    "topic produce orders-copy --format json < orders.jsonl",
+]))]
+pub struct ProduceArgs {
+    /// Name of the topic
+    #[arg(add = completion::topics())]
+    pub topic: String,
+
+    /// File with one record per line [default: standard input]
+    #[arg(long, value_name = "FILE")]
+    pub file: Option<PathBuf>,
+
+    /// How lines become records.
+    #[command(flatten)]
+    pub lines: LineArgs,
+
+    /// Partitioner of all keys [default: the one that explains the topic's records, or murmur2 if none has a key]
+    #[arg(long, value_name = "NAME", ignore_case = true, value_parser = placement::partitioners())]
+    #[arg(conflicts_with_all = ["partition", "keep_partitions"])]
+    pub partitioner: Option<Partitioner>,
+
+    /// Other ways to choose partitions.
+    #[command(flatten)]
+    pub placement: PlacementArgs,
+
+    /// How long to retry a batch; retries never write a record twice
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = chronik_util::input::seconds)]
+    pub timeout: u64,
+
+    /// Dry-run and confirmation options.
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+impl ProduceArgs {
+    pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let parser = Parser::new(&self.lines).map_err(CommandError::usage)?;
+        let file = self.file.as_ref().filter(|path| path.as_os_str() != "-").map(|path| {
+            File::open(path)
+                .map_err(|error| CommandError::Usage(format!("cannot read {}: {error}", path.display())))
+        });
+        let (file, client, console) = (file.transpose()?, call.client()?, call.session.console);
+        call.pass(&self.change, &format!("write records to topic {}", self.topic), Risk::Harmless)?;
+        let producer =
+            client.new_producer(&self.topic, &ProducerRequest { dry_run: self.change.dry_run }).await?;
+        if let Some(partition) = self.placement.partition {
+            check_partition(partition, &producer).map_err(CommandError::usage)?;
+        }
+
+        let mut expiry = ExpiryCheck::new(call, &self, &client).await;
+        let stop = Cell::new(false);
+        let mut writer = Writer {
+            client: &client,
+            topic: &self.topic,
+            producer: &producer,
+            reason: self.change.reason.clone(),
+            timeout: Duration::from_secs(self.timeout),
+            stop: &stop,
+            written: BTreeMap::new(),
+        };
+        if file.is_none() && io::stdin().is_terminal() {
+            console.note("Type one record per line; Ctrl-D ends the input.");
+        }
+        let lines = file.map_or_else(|| Lines::new(io::stdin()), Lines::new);
+        let mut input = Input::new(&self, &producer, parser, lines);
+        let mut placement = Placement::new(&self.placement, self.partitioner, &producer, now_ms() as u64);
+        let failure = copy(call, &mut input, &mut placement, &mut writer, &mut expiry).await.err();
+
+        let partitions: Vec<_> = writer.written.into_values().collect();
+        let records = partitions.iter().map(|written| written.records).sum();
+        let produced = Produced {
+            topic: self.topic.clone(),
+            dry_run: self.change.dry_run,
+            records,
+            expired_records: Some(expiry.written).filter(|records| *records > 0),
+            partitions,
+            failure,
+        };
+        if let Some(failure) = produced.failure.as_ref().filter(|_| !call.common.output.is_structured()) {
+            console.note(&format!("chronikctl: {}", failure.message));
+        }
+        let names =
+            || produced.partitions.iter().map(|one| format!("{}-{}", self.topic, one.partition)).collect();
+        let report = call.report("RecordsProduced", &produced, |width| describe(&produced, width), names)?;
+        Ok(report.with_exit_code(produced.failure.map_or(0, |failure| failure.exit_code)))
+    }
+}
+
+/// Writes the whole input, or stops at the first failure.
+async fn copy(
+    call: &Call<'_>,
+    input: &mut Input<'_>,
+    placement: &mut Placement<'_>,
+    writer: &mut Writer<'_>,
+    expiry: &mut ExpiryCheck<'_>,
+) -> Result<(), Failure> {
+    let (console, is_structured) = (call.session.console, call.common.output.is_structured());
+    let (mut interrupted, stop) = (pin!(console.interrupted()), writer.stop);
+    loop {
+        let next_line = input.next_line();
+        let prepared = async {
+            let (lines, end) = input.chunk(placement).await;
+            learn_partitioning(writer, placement, &lines).await?;
+            Ok((placement.place(lines)?, end))
+        };
+        let (chunk, end) = tokio::select! {
+            biased;
+            () = &mut interrupted => return Err(Failure::interrupted(next_line)),
+            prepared = prepared => prepared.map_err(|failure: Failure| Failure { next_line, ..failure })?,
+        };
+        for note in input.warning.take().iter().chain(placement.new_notes()) {
+            notify(console, is_structured, note);
+        }
+        let mut expired = expiry.check(&chunk, next_line)?;
+        let mut write = pin!(writer.write(chunk));
+        let written = tokio::select! {
+            biased;
+            written = &mut write => written,
+            () = &mut interrupted => {
+                // The requests in flight are awaited, so that their outcome is known.
+                stop.set(true);
+                write.await
+            }
+        };
+        if let Err(Incomplete { not_written, unknown, .. }) = &written {
+            expired.retain(|line| !not_written.contains(line) && !unknown.contains(line));
+        }
+        expiry.written += expired.len() as u64;
+        let next_line = match &end {
+            Some(Err(failure)) => failure.next_line,
+            _ => input.next_line(),
+        };
+        written.map_err(|incomplete| Failure::incomplete(incomplete, next_line))?;
+        match end {
+            Some(end) => return end,
+            None if stop.get() => return Err(Failure::interrupted(next_line)),
+            None => {}
+        }
+    }
+}
+
+/// Requests the partitioner of the topic's producers when the first lines depend on it.
+async fn learn_partitioning(
+    writer: &Writer<'_>,
+    placement: &mut Placement<'_>,
+    lines: &[Line],
+) -> Result<(), Failure> {
+    let need = placement.need(lines);
+    if need == Need::Nothing {
+        return Ok(());
+    }
+    let request = PartitioningRequest { topic_id: Some(writer.producer.topic_id.clone()) };
+    let began = Instant::now();
+    loop {
+        match writer.client.partitioning(writer.topic, &request).await {
+            Ok(found) => placement.learn(found, lines),
+            Err(error)
+                if need == Need::Required && error.is_passing() && began.elapsed() < writer.timeout =>
+            {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            }
+            Err(error) if need == Need::Required => return Err(Failure::unsampled(error)),
+            Err(error) => placement.proceed_unchecked(&cause(&error)),
+        }
+        return Ok(());
+    }
+}

@@ -1,0 +1,173 @@
+//! Finds out how a topic's producers place keys, from a sample of its records.
+//!
+//! The node does this, and not the client, so that a caller who may write but not read places keys correctly too.
+//!
+//! Must never: return anything of a record's contents, or take a partition that it could not read for an empty one.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_admin_types::v1::{
+    IsolationLevel, Partitioning, PartitioningRequest, ReadRecordsRequest, RecordOffsetsRequest, RecordPage,
+};
+use chronik_partitioner::Sample;
+use chronik_util::blocking;
+use futures::future::join_all;
+use tokio::time::{Instant, timeout_at};
+
+use super::{RecordAccess, partition_unavailable};
+use crate::base::caller::Caller;
+use crate::base::errors::ServiceError;
+
+/// The offsets that are read at each end of a partition. The oldest records reveal earlier partition counts.
+const END_OFFSETS: i64 = 100;
+/// The most partitions that are sampled, and the most pages that are read if their ends are not conclusive.
+const MAX_PARTITIONS: usize = 128;
+const MAX_FURTHER_PAGES: usize = 32;
+/// No further page is read when the sample has this many keys, or has some and has taken this many bytes.
+const ENOUGH_KEYS: usize = 2_000;
+const ENOUGH_BYTES: u64 = 64 << 20;
+const PARALLEL_READS: usize = 4;
+/// How long all reads may take.
+const TIMEOUT: Duration = Duration::from_secs(15);
+
+/// Offsets of a partition.
+type Span = (i32, Range<i64>);
+
+impl RecordAccess {
+    /// Samples the keys of a topic that `caller` may write, and returns the partitioners that explain them.
+    pub async fn partitioning(
+        self: Arc<Self>,
+        name: &str,
+        PartitioningRequest { topic_id }: PartitioningRequest,
+        caller: &Caller,
+    ) -> Result<Partitioning, ServiceError> {
+        self.writable_topic(&self.context.metadata.image(), name, topic_id.as_deref(), caller)?;
+        // Aborted and undecided records were placed by the same producers.
+        let isolation = IsolationLevel::ReadUncommitted;
+        let request = RecordOffsetsRequest { isolation, topic_id, ..RecordOffsetsRequest::default() };
+        let offsets = self.clone().offsets(name, request, caller).await?;
+        let mut sampler = Sampler {
+            access: &self,
+            name,
+            caller,
+            request: ReadRecordsRequest { isolation, topic_id: Some(offsets.topic_id), ..Default::default() },
+            count: offsets.partition_count,
+            deadline: Instant::now() + TIMEOUT,
+            sample: Sample::default(),
+            scanned_bytes: 0,
+            error: offsets
+                .unavailable
+                .first()
+                .map(|it| partition_unavailable(name, it.partition, &it.reason)),
+        };
+        let filled = offsets.partitions.iter().filter(|it| it.log_start_offset < it.end_offset);
+        let logs = filled.take(MAX_PARTITIONS).map(|it| (it.partition, it.log_start_offset..it.end_offset));
+        let mut logs: Vec<Span> = logs.collect();
+        let ends: Vec<Span> = logs.iter().flat_map(ends).collect();
+
+        for spans in ends.chunks(PARALLEL_READS) {
+            if !sampler.is_full() {
+                sampler.read(spans, Some(END_OFFSETS as u32)).await?;
+            }
+        }
+        let mut found = sampler.recognise().await?;
+        for _ in 0..MAX_FURTHER_PAGES / PARALLEL_READS {
+            if logs.is_empty() || found.is_conclusive() || sampler.is_full() {
+                break;
+            }
+            let spans: Vec<_> = logs.drain(..PARALLEL_READS.min(logs.len())).collect();
+            logs.extend(sampler.read(&spans, None).await?);
+            found = sampler.recognise().await?;
+        }
+        match sampler.error {
+            Some(error) if found.sampled_keys == 0 => Err(error),
+            _ => Ok(found),
+        }
+    }
+}
+
+/// Returns the newest and the oldest offsets of a log.
+fn ends((partition, log): &Span) -> impl Iterator<Item = Span> {
+    let tail = log.start.max(log.end - END_OFFSETS);
+    let ends = [tail..log.end, log.start..tail.min(log.start + END_OFFSETS)];
+    ends.into_iter().filter(|offsets| !offsets.is_empty()).map(|offsets| (*partition, offsets))
+}
+
+struct Sampler<'a> {
+    access: &'a RecordAccess,
+    name: &'a str,
+    caller: &'a Caller,
+    /// The fields that all reads share.
+    request: ReadRecordsRequest,
+    count: i32,
+    deadline: Instant,
+    sample: Sample,
+    scanned_bytes: u64,
+    /// Why the first partition that could not be read is missing from the sample.
+    error: Option<ServiceError>,
+}
+
+impl Sampler<'_> {
+    fn is_full(&self) -> bool {
+        self.sample.size() >= ENOUGH_KEYS || (self.sample.size() > 0 && self.scanned_bytes >= ENOUGH_BYTES)
+    }
+
+    /// Adds one page of each span to the sample, and returns the remainders of the spans.
+    async fn read(&mut self, spans: &[Span], max_records: Option<u32>) -> Result<Vec<Span>, ServiceError> {
+        let results = join_all(spans.iter().map(|span| self.page(span, max_records))).await;
+        let (mut records, mut remainders) = (Vec::new(), Vec::new());
+        for ((partition, offsets), result) in spans.iter().zip(results) {
+            match result {
+                Ok(page) => {
+                    self.scanned_bytes += page.scanned_bytes;
+                    records.extend(page.records);
+                    remainders.push((*partition, page.next_offset..offsets.end));
+                }
+                Err(error) => self.error = self.error.take().or(Some(error)),
+            }
+        }
+        remainders.retain(|(_, offsets)| !offsets.is_empty());
+        self.with_sample(move |sample| {
+            for record in records {
+                if let Some(key) = record.key.filter(|_| sample.size() < ENOUGH_KEYS) {
+                    sample.add(&key, record.partition);
+                }
+            }
+        })
+        .await?;
+        Ok(remainders)
+    }
+
+    async fn page(&self, span: &Span, max_records: Option<u32>) -> Result<RecordPage, ServiceError> {
+        let (partition, Range { start: offset, end }) = span.clone();
+        let request = ReadRecordsRequest {
+            partition,
+            offset,
+            end_offset: Some(end),
+            max_records,
+            ..self.request.clone()
+        };
+        let page = timeout_at(self.deadline, self.access.read(self.name, request, self.caller)).await;
+        page.unwrap_or_else(|_| Err(partition_unavailable(self.name, partition, "it was not read in time")))
+    }
+
+    async fn recognise(&mut self) -> Result<Partitioning, ServiceError> {
+        let count = self.count;
+        self.with_sample(move |sample| sample.recognise(count)).await
+    }
+
+    /// Works on the sample on a thread that serves no requests.
+    async fn with_sample<T: Send + 'static>(
+        &mut self,
+        work: impl FnOnce(&mut Sample) -> T + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        let mut sample = std::mem::take(&mut self.sample);
+        let done = blocking::run(move || (work(&mut sample), sample)).await;
+        let (result, sample) =
+            done.ok_or_else(|| partition_unavailable(self.name, 0, "the node is stopping"))?;
+        self.sample = sample;
+        Ok(result)
+    }
+}

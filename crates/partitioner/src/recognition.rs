@@ -1,0 +1,287 @@
+//! Recognises a topic's partitioner from the partitions in which its keys are.
+//!
+//! The simplest explanation of the sample counts. In this order, these are:
+//!
+//! 1. one partitioner that places all keys, or all but a few, with the present partition count;
+//! 2. two partitioners that do so together, because the producers differ;
+//! 3. one partitioner with earlier counts too. Kafka does not record those, and some counts fit a small sample by
+//!    chance, so this explanation must be improbable otherwise.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use strum::VariantArray;
+use utoipa::ToSchema;
+
+use crate::{Partitioner, modulo};
+
+/// A partitioner may miss one key in this many, such as a record that was written to a partition by hand.
+const KEYS_PER_STRAY: usize = 50;
+/// The most partition counts that explain one sample.
+const MAX_COUNTS: usize = 5;
+/// Earlier counts identify a partitioner only if they would fit another one with at most this probability.
+const MAX_CHANCE: f64 = 0.01;
+/// The number of keys from which one candidate is no coincidence, even with two partitions.
+const CONCLUSIVE_KEYS: u64 = 16;
+
+/// The result of examining a topic's keys.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Partitioning {
+    /// The number of different keys that were examined; 0 if no record with a key was found.
+    pub sampled_keys: u64,
+    /// The partitioners that the producers may use. There are several if the keys are few or the producers differ,
+    /// and none if no known partitioner explains the keys. Without keys it is `murmur2`.
+    pub candidates: Vec<Partitioner>,
+    /// The partition counts that the topic had earlier, for each partitioner that explains the keys with them.
+    pub earlier_counts: Vec<EarlierCount>,
+}
+
+/// A smaller partition count with which a partitioner has placed some of a topic's keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct EarlierCount {
+    /// The partitioner.
+    pub partitioner: Partitioner,
+    /// The count.
+    pub partition_count: i32,
+}
+
+impl Partitioning {
+    /// Whether enough keys have identified one partitioner.
+    pub fn is_conclusive(&self) -> bool {
+        self.candidates.len() == 1 && self.sampled_keys >= CONCLUSIVE_KEYS
+    }
+
+    /// Returns the partition of a key, if there are candidates and all of them choose the same.
+    pub fn partition(&self, key: &[u8], count: i32) -> Option<i32> {
+        let mut partitions = self.candidates.iter().map(|candidate| candidate.partition(key, count));
+        let first = partitions.next()?;
+        partitions.all(|other| other == first).then_some(first)
+    }
+
+    /// Returns the earlier partition counts of the candidates.
+    pub fn growth(&self) -> impl Iterator<Item = &EarlierCount> {
+        self.earlier_counts.iter().filter(|earlier| self.candidates.contains(&earlier.partitioner))
+    }
+
+    /// Returns the partitions to which the candidates sent a key before partitions were added.
+    pub fn earlier_partitions(&self, key: &[u8]) -> BTreeSet<i32> {
+        self.growth().map(|earlier| earlier.partitioner.partition(key, earlier.partition_count)).collect()
+    }
+
+    /// Whether a candidate sends the key to this partition, or did so earlier.
+    pub fn explains(&self, key: &[u8], partition: i32, count: i32) -> bool {
+        self.candidates.iter().any(|it| it.is_random(key) || it.partition(key, count) == partition)
+            || self.earlier_partitions(key).contains(&partition)
+    }
+}
+
+/// A key in a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Placed {
+    partition: i32,
+    /// By partitioner; `None` if it chooses at random.
+    hashes: [Option<u32>; Partitioner::VARIANTS.len()],
+}
+
+impl Placed {
+    fn fits(&self, partitioner: Partitioner, count: i32) -> bool {
+        self.hashes[partitioner as usize].is_none_or(|hash| modulo(hash, count) == self.partition)
+    }
+}
+
+/// Keys with their partitions. It holds only hashes, and each key once for a partition.
+#[derive(Debug, Clone, Default)]
+pub struct Sample {
+    keys: BTreeSet<Placed>,
+}
+
+impl Sample {
+    /// Adds the key of a record.
+    pub fn add(&mut self, key: &[u8], partition: i32) {
+        let hash = |partitioner: Partitioner| (!partitioner.is_random(key)).then(|| partitioner.hash(key));
+        let hashes = std::array::from_fn(|index| hash(Partitioner::VARIANTS[index]));
+        self.keys.insert(Placed { partition, hashes });
+    }
+
+    /// Returns the number of keys.
+    pub fn size(&self) -> usize {
+        self.keys.len()
+    }
+
+    /// Finds the partitioners that explain the sample of a topic that has `count` partitions.
+    pub fn recognise(&self, count: i32) -> Partitioning {
+        let sampled_keys = self.size() as u64;
+        let misses = |used: &[Partitioner]| {
+            self.keys.iter().filter(|key| !used.iter().any(|it| key.fits(*it, count))).count()
+        };
+        let mut exact = all_that(|it| misses(&[it]) == 0);
+        if self.keys.is_empty() {
+            exact = vec![Partitioner::Murmur2];
+        } else if exact.contains(&Partitioner::Murmur2) || exact.contains(&Partitioner::Crc32) {
+            // Beside the most common partitioners, a rare variant that fits a few keys is a coincidence.
+            exact.retain(|it| !matches!(it, Partitioner::Fnv1aReference | Partitioner::KafkajsLegacy));
+        }
+        if !exact.is_empty() {
+            return Partitioning { sampled_keys, candidates: exact, earlier_counts: Vec::new() };
+        }
+
+        let counts: Vec<_> = Partitioner::VARIANTS.iter().map(|it| self.counts(*it, count)).collect();
+        let mut candidates = all_that(|it| misses(&[it]) * KEYS_PER_STRAY <= self.size());
+        if candidates.is_empty() {
+            candidates = all_that(|it| Partitioner::VARIANTS.iter().any(|other| misses(&[it, *other]) == 0));
+        }
+        if candidates.is_empty() {
+            let is_significant = |counts: &Vec<i32>| self.chance(counts, count) <= MAX_CHANCE;
+            candidates = all_that(|it| counts[it as usize].as_ref().is_some_and(is_significant));
+        }
+        let earlier_counts = Partitioner::VARIANTS.iter().zip(counts).flat_map(|(&partitioner, counts)| {
+            let earlier = counts.into_iter().flatten().filter(move |earlier| *earlier < count);
+            earlier.map(move |partition_count| EarlierCount { partitioner, partition_count })
+        });
+        Partitioning { sampled_keys, candidates, earlier_counts: earlier_counts.collect() }
+    }
+
+    /// Returns a few partition counts up to `count` with which the partitioner places every key, if there are such.
+    fn counts(&self, partitioner: Partitioner, count: i32) -> Option<Vec<i32>> {
+        let (mut rest, mut counts): (Vec<_>, _) = (self.keys.iter().collect(), Vec::new());
+        while !rest.is_empty() {
+            let explained = |count: i32| rest.iter().filter(|key| key.fits(partitioner, count)).count();
+            // Of equal counts the last one wins, so the present one is preferred.
+            let best = (1..=count).max_by_key(|count| explained(*count))?;
+            if explained(best) * (MAX_COUNTS - counts.len()) < rest.len() {
+                return None;
+            }
+            rest.retain(|key| !key.fits(partitioner, best));
+            counts.push(best);
+        }
+        counts.sort_unstable();
+        Some(counts)
+    }
+
+    /// Estimates the probability that an unrelated hash fits the sample with as many counts as these.
+    fn chance(&self, counts: &[i32], count: i32) -> f64 {
+        let of_key = |key: &Placed| {
+            let possible = counts.iter().filter(|count| **count > key.partition);
+            1.0 - possible.map(|count| 1.0 - 1.0 / f64::from(*count)).product::<f64>()
+        };
+        let choices = f64::from(count).powi(counts.iter().filter(|earlier| **earlier < count).count() as i32);
+        let hashed = self.keys.iter().filter(|key| key.hashes.iter().all(Option::is_some));
+        choices * hashed.map(of_key).product::<f64>()
+    }
+}
+
+fn all_that(test: impl Fn(Partitioner) -> bool) -> Vec<Partitioner> {
+    Partitioner::VARIANTS.iter().copied().filter(|partitioner| test(*partitioner)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::Range;
+
+    use super::Partitioner::{Crc32, Fnv1a, Murmur2};
+    use super::*;
+
+    fn key(number: i32) -> Vec<u8> {
+        format!("user-{number}").into_bytes()
+    }
+
+    /// Each producer writes a range of keys while the topic has some number of partitions.
+    fn sample(producers: &[(Partitioner, i32, Range<i32>)]) -> Sample {
+        let mut sample = Sample::default();
+        for (partitioner, count, numbers) in producers {
+            for key in numbers.clone().map(key) {
+                sample.add(&key, partitioner.partition(&key, *count));
+            }
+        }
+        sample
+    }
+
+    fn growth(found: &Partitioning) -> Vec<i32> {
+        found.growth().map(|earlier| earlier.partition_count).collect()
+    }
+
+    #[test]
+    fn a_topic_without_keys_uses_murmur2() {
+        let found = Sample::default().recognise(6);
+        assert_eq!((&found.candidates[..], found.is_conclusive()), (&[Murmur2][..], false));
+    }
+
+    #[test]
+    fn every_partitioner_is_recognised() {
+        for &partitioner in Partitioner::VARIANTS {
+            for count in [3, 6, 16, 1000] {
+                let found = sample(&[(partitioner, count, 0..24)]).recognise(count);
+                assert_eq!(found.candidates, [partitioner], "{count}");
+                assert!(found.is_conclusive() && found.earlier_counts.is_empty());
+            }
+        }
+    }
+
+    #[test]
+    fn candidates_place_only_the_keys_on_which_they_agree() {
+        let agree = |number: &i32| Murmur2.partition(&key(*number), 6) == Crc32.partition(&key(*number), 6);
+        let (same, other) = ((0..).find(agree).unwrap(), (0..).find(|it| !agree(it)).unwrap());
+        let found = sample(&[(Crc32, 6, same..same + 1)]).recognise(6);
+        assert!(found.candidates.starts_with(&[Murmur2, Crc32]), "{found:?}");
+        assert_eq!(found.partition(&key(same), 6), Some(Crc32.partition(&key(same), 6)));
+        assert_eq!(found.partition(&key(other), 6), None);
+    }
+
+    #[test]
+    fn earlier_partition_counts_are_found() {
+        for &partitioner in Partitioner::VARIANTS {
+            for (counts, now) in
+                [(&[3][..], 6), (&[3, 6], 6), (&[1, 6], 6), (&[4, 7, 12], 12), (&[5, 10], 50)]
+            {
+                let producers: Vec<_> = counts.iter().map(|count| (partitioner, *count, 0..60)).collect();
+                let found = sample(&producers).recognise(now);
+                assert_eq!(found.candidates, [partitioner], "{counts:?}");
+                let earlier: Vec<_> = counts.iter().copied().filter(|count| *count < now).collect();
+                assert_eq!(growth(&found), earlier, "{partitioner}");
+            }
+        }
+    }
+
+    #[test]
+    fn keys_from_the_time_of_one_partition_identify_no_partitioner() {
+        let found = sample(&[(Crc32, 1, 0..60)]).recognise(6);
+        assert_eq!((found.partition(b"k", 6), &found.candidates[..]), (None, &[][..]));
+        assert_eq!(growth(&Partitioning { candidates: vec![Fnv1a], ..found }), [1]);
+    }
+
+    #[test]
+    fn differing_producers_are_all_candidates_unless_one_has_written_almost_nothing() {
+        assert_eq!(
+            sample(&[(Crc32, 6, 0..40), (Murmur2, 6, 40..46)]).recognise(6).candidates,
+            [Murmur2, Crc32]
+        );
+        for (keys, is_stray) in [(49, true), (48, false)] {
+            let mut sample = sample(&[(Crc32, 6, 0..keys)]);
+            let by_hand = (100..).map(key).find(|key| Murmur2.partition(key, 6) != Crc32.partition(key, 6));
+            sample.add(by_hand.as_ref().unwrap(), Murmur2.partition(by_hand.as_ref().unwrap(), 6));
+            assert_eq!(sample.recognise(6).candidates == [Crc32], is_stray, "{keys}");
+        }
+    }
+
+    #[test]
+    fn a_custom_partitioner_is_not_taken_for_a_known_one() {
+        for count in 2..40 {
+            let mut sample = Sample::default();
+            for number in 0..60 {
+                sample.add(&key(number), number % count);
+            }
+            assert_eq!(sample.recognise(count).candidates, [], "{count}");
+        }
+    }
+
+    #[test]
+    fn librdkafka_spreads_the_empty_key() {
+        let mut sample = sample(&[(Crc32, 6, 0..24)]);
+        for partition in 0..6 {
+            sample.add(b"", partition);
+        }
+        let found = sample.recognise(6);
+        assert_eq!(found.candidates, [Crc32]);
+        assert!(found.explains(b"", 5, 6));
+    }
+}
