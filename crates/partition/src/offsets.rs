@@ -63,6 +63,17 @@ impl LivePartition {
         }
     }
 
+    /// Returns an offset such that all records from `from` up to it are older than `target`. Reads only the time index.
+    pub fn end_of_older(&self, from: i64, target: i64) -> i64 {
+        let state = self.state.lock();
+        if from < state.log_start_offset() {
+            return from;
+        }
+        let spans = state.all_times().spans(state.high_watermark()).skip_while(|span| span.end <= from);
+        let older = spans.take_while(|span| span.newest.is_some_and(|newest| newest < target));
+        older.last().map_or(from, |span| span.end)
+    }
+
     /// Returns the first record with the greatest timestamp (KIP-734).
     pub async fn newest(self: &Arc<Self>) -> Result<Option<TimestampOffset>, ReadError> {
         loop {
@@ -162,7 +173,7 @@ impl LivePartition {
                     for (header, range) in batches(chunk).flatten() {
                         let next = base + header.offsets().map_or(0, i64::from);
                         let may_have_it = match want {
-                            Want::NotBefore(target) => header.max_timestamp >= target,
+                            Want::NotBefore(target) => header.count > 0 && header.max_timestamp >= target,
                             Want::Newest => best.is_none_or(|b| header.max_timestamp > b.timestamp),
                         };
                         let inside = base < interval.end && next > interval.start;
@@ -208,17 +219,19 @@ impl LivePartition {
         blocking::compute(read).await?.0
     }
 
-    /// Searches the records of one batch from the offset `from` on. Nothing is found in a batch that cannot be read.
+    /// Searches the records of one batch from the offset `from` on. A batch that cannot be read may have a record that
+    /// is not before the target, so that search ends at its start.
     async fn look(&self, batch: Batch, from: i64, want: Want) -> Option<TimestampOffset> {
         let Batch { bytes, base, leader_epoch } = batch;
         let from = i32::try_from(from.saturating_sub(base)).unwrap_or(i32::MAX);
         let search = move || {
-            let records = RecordSet::open(&bytes, MAX_EXPANDED).ok()?;
+            let records = RecordSet::open(&bytes, MAX_EXPANDED);
             match want {
-                Want::NotBefore(target) => records.first_not_before(target, from),
-                Want::Newest => records.newest(from),
+                Want::NotBefore(target) => records
+                    .and_then(|records| records.first_not_before(target, from))
+                    .unwrap_or(Some((from.max(0), target))),
+                Want::Newest => records.ok()?.newest(from).ok()?,
             }
-            .ok()?
         };
         let (delta, timestamp) = self.expand(search).await?;
         Some(TimestampOffset { offset: base + i64::from(delta), timestamp, leader_epoch })

@@ -3,8 +3,8 @@
 use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use chronik_util::screen::visible;
-use serde::Serialize;
 use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 /// The longest output, in bytes. A few bytes of payload can repeat the schema's names millions of times.
@@ -23,6 +23,22 @@ pub(crate) enum Purpose {
     Search,
 }
 
+/// A value of an enum as a search reads it. The null character keeps it apart from the objects of records.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Symbol {
+    #[serde(rename = "\0name")]
+    pub name: String,
+    #[serde(rename = "\0number")]
+    pub number: i64,
+}
+
+impl Symbol {
+    /// Returns `None` for any other JSON.
+    pub fn parse(json: &str) -> Option<Self> {
+        json.starts_with(r#"{"\u0000name":"#).then(|| serde_json::from_str(json).ok())?
+    }
+}
+
 pub(crate) struct Json {
     text: String,
     depth: usize,
@@ -39,6 +55,14 @@ impl Json {
         match self.purpose {
             Purpose::Output => self.scalar(number),
             Purpose::Search => self.append(number),
+        }
+    }
+
+    /// Writes a value of an enum. Output has its name, and a search also needs its number.
+    pub fn symbol(&mut self, name: &str, number: i64) -> Outcome {
+        match self.purpose {
+            Purpose::Output => self.scalar(name),
+            Purpose::Search => self.scalar(Symbol { name: name.to_owned(), number }),
         }
     }
 

@@ -10,6 +10,7 @@
 mod avro;
 mod cache;
 mod json;
+mod label;
 mod protobuf;
 mod registry;
 mod scalars;

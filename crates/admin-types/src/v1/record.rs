@@ -118,6 +118,9 @@ pub struct RecordOffsets {
     pub partitions: Vec<PartitionOffsets>,
     /// The other requested partitions, by number.
     pub unavailable: Vec<UnavailablePartition>,
+    /// Whether a read may have `since_ms`, `until_ms` and `include_uncompared`, which need feature level 20.
+    #[serde(default)]
+    pub has_extended_reads: bool,
 }
 
 /// The offsets that can be read from a partition.
@@ -165,9 +168,27 @@ pub struct ReadRecordsRequest {
     /// Return only the records that match.
     #[serde(default)]
     pub filter: Option<SearchFilter>,
+    /// Also return the records whose values cannot be compared with the filter's `fields`, because they are no JSON
+    /// objects or arrays. They must still meet the other conditions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub include_uncompared: bool,
+    /// Return only the records with a timestamp at or after this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
+    /// Return only the records with a timestamp before this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<i64>,
     /// The request fails with `topic_replaced` unless the topic has this id.
     #[serde(default)]
     pub topic_id: Option<String>,
+}
+
+impl ReadRecordsRequest {
+    /// Whether a timestamp is in the requested period.
+    pub fn is_in_period(&self, timestamp_ms: i64) -> bool {
+        self.since_ms.is_none_or(|since| since <= timestamp_ms)
+            && self.until_ms.is_none_or(|until| timestamp_ms < until)
+    }
 }
 
 /// The response to a [`ReadRecordsRequest`]. A node limits the bytes and the time of one request, so a page may be

@@ -21,8 +21,8 @@ pub(super) struct FieldMatcher {
 impl FieldMatcher {
     pub(super) fn new(field: &JsonField) -> Self {
         let number: Option<Number> = field.value.parse().ok();
-        // A fraction has many spellings, so the field's name is looked for instead.
-        let required = if number.as_ref().is_some_and(Number::is_f64) {
+        // A number has many spellings, such as 100 and 1.0E2, so the field's name is looked for instead.
+        let required = if number.is_some() {
             field.path.iter().rfind(|name| name.parse::<usize>().is_err()).map_or("", String::as_str)
         } else {
             &field.value
@@ -38,16 +38,22 @@ impl FieldMatcher {
 
     /// Whether `value` is JSON with this field.
     pub(super) fn matches(&self, value: &[u8]) -> bool {
-        let json = match value.first() {
-            Some(0) => value.get(SCHEMA_PREFIX_LEN..).unwrap_or_default(),
+        self.may_match(value) && self.compare(value) == Some(true)
+    }
+
+    /// Like [`Self::matches`], but returns `None` unless `value` is a valid JSON object or array. A short binary
+    /// value can look like a JSON number or string.
+    pub(super) fn compare(&self, value: &[u8]) -> Option<bool> {
+        let json = match value.first()? {
+            0 => value.get(SCHEMA_PREFIX_LEN..)?,
             _ => value,
         };
-        if !self.may_match(json) {
-            return false;
+        if !self.path.is_empty() && !matches!(json.trim_ascii_start().first()?, b'{' | b'[') {
+            return None;
         }
-        let mut parser = serde_json::Deserializer::from_slice(json);
-        let found = Descent { field: self, path: &self.path }.deserialize(&mut parser);
-        matches!(found, Ok(true)) && parser.end().is_ok()
+        let mut parser = serde_json::Deserializer::from_str(str::from_utf8(json).ok()?);
+        let found = Descent { field: self, path: &self.path }.deserialize(&mut parser).ok()?;
+        parser.end().ok().map(|()| found)
     }
 }
 
@@ -172,6 +178,7 @@ mod tests {
             (r#"{"a": 42}"#, "a", "42", true),
             (r#"{"a": "42"}"#, "a", "42", true),
             (r#"{"a": 42.0}"#, "a", "42", true),
+            (r#"{"a": 1.0E7}"#, "a", "10000000", true),
             (r#"{"a": 1.5}"#, "a", "1.50", true),
             (r#"{"a": 9007199254740992, "b": 9007199254740993}"#, "a", "9007199254740993", false),
             (r#"{"a": null, "b": true}"#, "b", "true", true),
@@ -185,6 +192,19 @@ mod tests {
         ] {
             let field = JsonField { path: path.split('.').map(Into::into).collect(), value: value.into() };
             assert_eq!(FieldMatcher::new(&field).matches(json.as_bytes()), expected, "{path}={value}");
+        }
+    }
+
+    #[test]
+    fn only_a_valid_object_or_array_is_a_mismatch() {
+        let matcher = FieldMatcher::new(&JsonField { path: vec!["a".into()], value: "x".into() });
+        for value in [&b" {}"[..], b"[1]", b"\0\0\0\0\x07{\"a\": 1}"] {
+            assert_eq!(matcher.compare(value), Some(false), "{value:?}");
+        }
+        for value in
+            [&b""[..], b"text", b"7", b"{b: 1}", b"{} {}", b"{\"b\": \"\xff\"}", b"\0\0\0\0\x07\x02x"]
+        {
+            assert_eq!(matcher.compare(value), None, "{value:?}");
         }
     }
 }

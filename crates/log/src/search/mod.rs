@@ -23,11 +23,12 @@ pub struct Filter {
     text: Vec<Finder<'static>>,
     headers: Vec<(Finder<'static>, Option<Finder<'static>>)>,
     fields: Vec<FieldMatcher>,
+    includes_uncompared: bool,
 }
 
 impl Filter {
-    /// Prepares the conditions.
-    pub fn new(filter: &SearchFilter) -> Self {
+    /// Prepares the conditions. With `includes_uncompared`, a value that cannot be compared meets those on fields.
+    pub fn new(filter: &SearchFilter, includes_uncompared: bool) -> Self {
         let finder = |bytes: &[u8]| Finder::new(bytes).into_owned();
         let headers = filter.headers.iter().map(|one| (finder(&one.key), one.value.as_deref().map(finder)));
         Self {
@@ -35,6 +36,7 @@ impl Filter {
             text: filter.text.iter().map(|text| finder(text)).collect(),
             headers: headers.collect(),
             fields: filter.fields.iter().map(FieldMatcher::new).collect(),
+            includes_uncompared,
         }
     }
 
@@ -42,7 +44,7 @@ impl Filter {
     pub fn may_match(&self, bytes: &[u8]) -> bool {
         let in_headers = self.headers.iter().flat_map(|(key, value)| value.iter().chain([key]));
         self.key.iter().chain(&self.text).chain(in_headers).all(|finder| finder.find(bytes).is_some())
-            && self.fields.iter().all(|field| field.may_match(bytes))
+            && (self.includes_uncompared || self.fields.iter().all(|field| field.may_match(bytes)))
     }
 
     /// Whether a record, whose encoding is `bytes`, meets all conditions.
@@ -57,9 +59,14 @@ impl Filter {
                     && value.as_ref().is_none_or(|value| header.1 == Some(value.needle()))
             })
         };
+        let has_field = |field: &FieldMatcher| match record.value {
+            Some(value) if self.includes_uncompared => field.compare(value) != Some(false),
+            Some(value) => field.matches(value),
+            None => false,
+        };
         self.key.as_ref().is_none_or(|key| record.key == Some(key.needle()))
             && self.text.iter().all(has_text)
             && self.headers.iter().all(has_header)
-            && self.fields.iter().all(|field| record.value.is_some_and(|value| field.matches(value)))
+            && self.fields.iter().all(has_field)
     }
 }

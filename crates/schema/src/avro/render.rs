@@ -71,7 +71,8 @@ fn scalar(value: Value, json: &mut Json) -> Outcome {
         Value::Float(number) => json.float(number),
         Value::Double(number) => json.float(number),
         Value::Bytes(bytes) | Value::Fixed(_, bytes) => json.bytes(&bytes),
-        Value::String(text) | Value::Enum(_, text) => json.scalar(text),
+        Value::String(text) => json.scalar(text),
+        Value::Enum(position, name) => json.symbol(&name, position.into()),
         Value::Uuid(uuid) => json.scalar(uuid),
         Value::BigDecimal(decimal) => {
             let (unscaled, scale) = decimal.into_bigint_and_exponent();

@@ -69,7 +69,7 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
         Value::Bytes(bytes) => json.bytes(bytes),
         Value::EnumNumber(number) => match kind.as_enum().and_then(|all| all.get_value(*number)) {
             Some(named) if named.parent_enum().full_name() == "google.protobuf.NullValue" => json.scalar(()),
-            Some(named) => json.scalar(named.name()),
+            Some(named) => json.symbol(named.name(), (*number).into()),
             None => json.scalar(number),
         },
         Value::Message(nested) => message(nested, json),

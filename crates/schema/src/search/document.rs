@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use super::Condition;
 use super::operand::FieldValue;
 use crate::Format;
+use crate::json::Symbol;
 
 /// How many levels are followed, as on the nodes. Each level reads its part of the text once more.
 const MAX_DEPTH: usize = 128;
@@ -39,11 +40,19 @@ impl Descent<'_> {
                 };
             }
             (Some(b'{'), Some((name, rest))) => {
-                let members = serde_json::Deserializer::from_str(json).deserialize_map(Members(name));
-                return self.any(members.map_err(invalid)?, rest, depth);
+                let members = |name| serde_json::Deserializer::from_str(json).deserialize_map(Members(name));
+                let enters_any = self.format == Format::Protobuf
+                    && json.starts_with(r#"{"@type":"#)
+                    && !name.starts_with('@');
+                if enters_any && let Some(error) = members("@error").map_err(invalid)?.first() {
+                    bail!("the field is in an Any that is not decoded: {}", error.get().trim_matches('"'));
+                }
+                return self.any(members(name.as_str()).map_err(invalid)?, rest, depth);
             }
             (_, Some(_)) => return Ok(false),
-            (Some(b'{'), None) => FieldValue::Object,
+            (Some(b'{'), None) => Symbol::parse(json)
+                .filter(|_| self.format != Format::Json)
+                .map_or(FieldValue::Object, FieldValue::Symbol),
             (Some(b'"'), None) => FieldValue::String(serde_json::from_str(json).map_err(invalid)?),
             (Some(b'n'), None) => FieldValue::Null,
             (Some(b't' | b'f'), None) => FieldValue::Boolean(json),

@@ -1,11 +1,13 @@
 //! Searches the fields of JSON, Avro and Protobuf values.
 //!
 //! `syntax` reads a [`Condition`], `document` follows its path, and `operand` compares numbers, times and strings.
+//! A [`Query`] has all conditions of a search, and can also select the records that do not decode.
 //!
 //! Must never: report "no match" for a value that could not be decoded or compared; round a number.
 
 mod document;
 mod operand;
+mod query;
 mod syntax;
 
 use std::fmt;
@@ -15,6 +17,7 @@ use chronik_log::{JsonField, RecordHeader};
 use serde_json::value::RawValue;
 
 use self::operand::Operand;
+pub use self::query::Query;
 pub use self::syntax::foreign_syntax;
 use crate::json::Purpose;
 use crate::{Decoder, Field, Format, wire};
@@ -100,22 +103,21 @@ pub async fn matches(
         let decoded = decoded.map_err(|undecoded| NotCompared::Failed(undecoded.error))?;
         return meets_all(conditions, &decoded.data, decoded.format);
     }
-    if [Field::Value.header(headers), Some(value)]
-        .into_iter()
-        .flatten()
-        .any(|it| wire::split_id(it).is_some())
-    {
-        let reason = "the value names a schema; pass --schema-registry or --proto, without --no-decode";
-        return Err(NotCompared::Failed(reason.into()));
-    }
+    require_no_schema(value, headers)?;
     meets_all(conditions, json.ok_or(NotCompared::NotJson)?, Format::Json)
 }
 
-/// Whether a value is JSON, with or without the prefix of a schema registry.
-pub fn is_json(value: &[u8]) -> bool {
-    json_in(value).is_some()
+/// Fails if a value, which no decoder has read, names a schema.
+fn require_no_schema(value: &[u8], headers: &[RecordHeader]) -> Result<(), NotCompared> {
+    let mut places = [Field::Value.header(headers), Some(value)].into_iter().flatten();
+    if places.any(|place| wire::split_id(place).is_some()) {
+        let reason = "the value names a schema; pass --schema-registry or --proto, without --no-decode";
+        return Err(NotCompared::Failed(reason.into()));
+    }
+    Ok(())
 }
 
+/// Returns the JSON of a value, with or without the prefix of a schema registry.
 fn json_in(value: &[u8]) -> Option<&RawValue> {
     let json = match value {
         [0, _, _, _, _, rest @ ..] => rest,

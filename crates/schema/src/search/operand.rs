@@ -8,6 +8,7 @@ use jiff::fmt::temporal::Pieces;
 
 use super::Operator;
 use crate::Format;
+use crate::json::Symbol;
 use crate::scalars::SECOND;
 
 const NOT_A_TIME: &str = "the field is a time; write one like 2024-02-29 or 2024-02-29T08:00:00+01:00";
@@ -35,6 +36,8 @@ pub(super) enum FieldValue<'a> {
     Boolean(&'a str),
     Number(&'a str),
     String(String),
+    /// A value of an enum, which is compared by its number with numbers, and otherwise by its name.
+    Symbol(Symbol),
     Object,
 }
 
@@ -72,7 +75,10 @@ impl Operand {
         Ok(match (found, &self.kind) {
             (FieldValue::Null, _) => self.text == "null",
             (FieldValue::Boolean(text), _) => self.text == *text,
-            (FieldValue::Number(_), Kind::Number(_)) => self.order(found)? == Some(Ordering::Equal),
+            (FieldValue::Number(_) | FieldValue::Symbol(_), Kind::Number(_)) => {
+                self.order(found)? == Some(Ordering::Equal)
+            }
+            (FieldValue::Symbol(symbol), _) => self.text == symbol.name,
             (FieldValue::String(text), Kind::Time(wanted)) if format != Format::Json => {
                 instant(text) == Some(*wanted)
             }
@@ -96,6 +102,10 @@ impl Operand {
             (FieldValue::Null, _) => return Ok(None),
             (FieldValue::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
             (FieldValue::Object, _) => return mismatch("the field is an object; name one of its members"),
+            (FieldValue::Symbol(symbol), Kind::Number(_)) => {
+                return self.order(&FieldValue::Number(&symbol.number.to_string()));
+            }
+            (FieldValue::Symbol(symbol), _) => symbol.name.cmp(&self.text),
             (FieldValue::Number(text), Kind::Number(wanted)) => {
                 Number::parse(text).context("the field's exponent is too large")?.compare(wanted)
             }

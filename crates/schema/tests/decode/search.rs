@@ -1,7 +1,7 @@
 //! The syntax of conditions, and their meaning for JSON, Avro and Protobuf.
 
 use chronik_schema::Decoder;
-use chronik_schema::search::{Condition, NotCompared, matches};
+use chronik_schema::search::{Condition, NotCompared, Query, matches};
 use proptest::prelude::*;
 use serde_json::json;
 
@@ -151,6 +151,38 @@ async fn avro_decimals_and_timestamps_are_compared_by_value_and_strings_as_text(
     )
     .await;
     check(Some(&avro.decoder), &value[..7], &[("cannot be read as Avro", "price=12.5")]).await;
+}
+
+#[tokio::test]
+async fn an_enum_is_compared_by_its_name_or_its_number() {
+    let status = json!({"type": "enum", "name": "Status", "symbols": ["NEW", "PAID", "FAILED"]});
+    let avro = Mock::avro(json!({"type": "record", "name": "R", "fields": [{"name": "s", "type": status}]}));
+    let protobuf =
+        Mock::protobuf("message M { enum Status { NEW = 0; FAILED = 2; } optional Status s = 1; }");
+    let cases =
+        [("yes", "s=FAILED s=2 s>1 s!=NEW s!=0 s<G"), ("no", "s=NEW s=0 s<2 s!=FAILED s!=2 s.name=FAILED")];
+    check(Some(&avro.decoder), b"\0\0\0\0\x01\x04", &cases).await;
+    check(Some(&protobuf.decoder), b"\0\0\0\0\x01\0\x08\x02", &cases).await;
+}
+
+#[tokio::test]
+async fn a_record_is_undecodable_only_by_its_own_fault() {
+    let (avro, down) = (Mock::avro(json!("int")), Mock::new(|_| (500, String::new())));
+    let (good, cut) = (Some(&b"\0\0\0\0\x01\x02"[..]), Some(&b"\0\0\0\0\x01\x80"[..]));
+    let (text, json) = (Some(&b"text"[..]), Some(&b"{}"[..]));
+    let query = Query { undecodable: true, ..Query::default() };
+    for (decoder, key, value, expected) in [
+        (Some(&avro.decoder), text, good, Some(false)),
+        (Some(&avro.decoder), None, None, Some(false)),
+        (Some(&avro.decoder), None, cut, Some(true)),
+        (Some(&avro.decoder), None, json, Some(true)),
+        (Some(&down.decoder), None, good, None),
+        (None, None, json, Some(false)),
+        (None, None, text, Some(true)),
+        (None, None, good, None),
+    ] {
+        assert_eq!(query.matches(decoder, "t", key, value, &[]).await.ok(), expected, "{value:?}");
+    }
 }
 
 proptest! {

@@ -90,7 +90,7 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
                     x + 1,
                     row.y,
                     row.right().saturating_sub(x + 1),
-                    "such as items.price>=9.50",
+                    "such as items.price>=9.50, or undecodable",
                     DIM,
                 );
             }

@@ -46,8 +46,8 @@ pub(crate) fn draw(pane: &Pane, now_ms: i64, buffer: &mut Buffer, area: Rect) {
         (None, Seek::Topic(topic)) => format!("records of {topic}"),
         (None, Seek::Group(group, _)) => format!("records of group {group}"),
     };
-    let conditions: Vec<_> = pane.conditions.iter().map(ToString::to_string).collect();
-    let title = if conditions.is_empty() { title } else { format!("{title} with {}", conditions.join(", ")) };
+    let conditions = &pane.conditions;
+    let title = if conditions.is_empty() { title } else { format!("{title} with {conditions}") };
     let note = match &pane.found {
         _ if pane.is_loading() && !conditions.is_empty() => "searching".to_owned(),
         _ if pane.is_loading() => "reading".to_owned(),

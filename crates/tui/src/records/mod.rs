@@ -9,7 +9,7 @@ pub mod pane;
 mod search;
 pub mod seek;
 
-use chronik_schema::search::Condition;
+use chronik_schema::search::Query;
 use content::Content;
 
 /// Which record is wanted. All of them are read with `read_committed`.
@@ -22,8 +22,8 @@ pub enum Seek {
     /// The record at a group's committed offset. Without a partition: in the one that the group is stuck on, or else
     /// in the one with the highest lag.
     Group(String, Option<PartitionName>),
-    /// A record of a partition, among those whose values meet all these conditions.
-    Matching(PartitionName, At, Vec<Condition>),
+    /// A record of a partition, among those that meet these conditions.
+    Matching(PartitionName, At, Query),
 }
 
 /// A position in a partition.

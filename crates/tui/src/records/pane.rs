@@ -1,6 +1,6 @@
 //! The state of the records view, and what its keys do.
 
-use chronik_schema::search::Condition;
+use chronik_schema::search::Query;
 use chronik_util::CommandLine;
 
 use super::content::Row;
@@ -31,7 +31,7 @@ pub struct Pane {
     /// Whether the key and the value are shown in hexadecimal.
     as_hex: bool,
     /// The conditions that a record must meet for the keys to go to it.
-    pub conditions: Vec<Condition>,
+    pub conditions: Query,
 }
 
 impl Pane {
@@ -50,7 +50,7 @@ impl Pane {
             rows: Vec::new(),
             scrolled: 0,
             as_hex: false,
-            conditions: Vec::new(),
+            conditions: Query::default(),
         }
     }
 
@@ -137,14 +137,14 @@ impl Pane {
     }
 
     /// Adds a condition. Returns the newest match that is not after the record on the screen.
-    pub(crate) fn require(&mut self, condition: Condition) -> Seek {
-        self.conditions.push(condition);
-        self.seek(self.offset().map_or(At::Newest, |offset| At::Before(offset.saturating_add(1))))
+    pub(crate) fn require(&mut self, condition: &str) -> anyhow::Result<Seek> {
+        self.conditions.add(condition)?;
+        Ok(self.seek(self.offset().map_or(At::Newest, |offset| At::Before(offset.saturating_add(1)))))
     }
 
     /// Removes the conditions, the notes about them, and a search in progress.
     pub(crate) fn clear_conditions(&mut self) {
-        (self.conditions, self.awaited, self.steps, self.error) = (Vec::new(), None, 0, None);
+        (self.conditions, self.awaited, self.steps, self.error) = (Query::default(), None, 0, None);
         if let Some(found) = &mut self.found {
             found.notes.clear();
         }

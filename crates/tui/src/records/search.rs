@@ -1,15 +1,15 @@
-//! Finds the nearest record of a partition whose value meets some conditions.
+//! Finds the nearest record of a partition that meets some conditions.
 //!
 //! The API reads only forwards, so a search towards older records reads ranges that precede each other.
 //!
-//! Must never: pass over a record that could not be compared without reporting it.
+//! Must never: pass over a record that could not be read or compared without reporting it.
 
 use std::ops::Range;
 
 use anyhow::{Result, bail};
-use chronik_admin_types::v1::RecordView;
+use chronik_admin_types::v1::{RecordView, SkippedOffsets};
 use chronik_schema::Decoder;
-use chronik_schema::search::{Condition, NotCompared, matches};
+use chronik_schema::search::{NotCompared, Query};
 use chronik_util::units::count;
 
 use super::seek::{Log, Source};
@@ -26,7 +26,9 @@ const FIRST_RANGE: i64 = 16;
 struct Progress {
     records: u64,
     bytes: u64,
-    /// How many could not be compared.
+    /// How many offsets were deleted before they could be read.
+    deleted: u64,
+    /// How many records could not be compared.
     uncompared: u64,
     /// One of those, with the reason.
     example: Option<(i64, NotCompared)>,
@@ -35,7 +37,7 @@ struct Progress {
 }
 
 struct Search<'a> {
-    conditions: &'a [Condition],
+    conditions: &'a Query,
     decoder: Option<&'a Decoder>,
     is_forward: bool,
 }
@@ -43,7 +45,7 @@ struct Search<'a> {
 pub(super) async fn search(
     mut log: Log<'_, impl Source>,
     at: At,
-    conditions: &[Condition],
+    conditions: &Query,
     decoder: Option<&Decoder>,
 ) -> Result<SeekResult<RecordView>> {
     let Range { start, end } = log.offsets;
@@ -70,6 +72,7 @@ pub(super) async fn search(
         all = Progress {
             records: all.records + part.records,
             bytes: all.bytes + part.bytes,
+            deleted: all.deleted + part.deleted,
             uncompared: all.uncompared + part.uncompared,
             example: all.example.or(part.example),
             furthest: part.furthest.or(all.furthest),
@@ -78,9 +81,6 @@ pub(super) async fn search(
     let searched = count(all.records, "record");
     if found.is_none() && rest.is_empty() {
         log.notes.insert(0, format!("No {place}record of {} matches, among {searched}.", log.name));
-        if log.high_watermark > end && !matches!(at, At::Before(_)) {
-            log.notes.push(format!("An open transaction holds back the offsets from {end} on."));
-        }
     } else if found.is_none() {
         let key = if is_forward { 'l' } else { 'h' };
         log.notes.insert(
@@ -90,6 +90,13 @@ pub(super) async fn search(
             ),
         );
         found = all.furthest;
+    }
+    // A search for the newest match has passed over these offsets even if it finds one.
+    if log.high_watermark > end && (at == At::Newest || (is_forward && found.is_none())) {
+        log.notes.push(format!("An open transaction holds back the offsets from {end} on."));
+    }
+    if all.deleted > 0 {
+        log.notes.push(format!("Not read: {}, deleted during the search.", count(all.deleted, "offset")));
     }
     if let Some((offset, why)) = all.example {
         log.notes.push(format!(
@@ -114,11 +121,19 @@ impl Search<'_> {
                 bail!("the leader of {} has no records from offset {} on", log.name, range.start);
             }
             range.start = page.next_offset;
+            let deleted = page.skipped.iter().filter(|skipped| skipped.code == SkippedOffsets::DELETED);
+            progress.deleted +=
+                deleted.map(|skipped| skipped.end_offset.abs_diff(skipped.offset)).sum::<u64>();
             for record in page.records {
                 let value = record.value.as_deref();
                 progress.records += 1;
                 progress.bytes += value.map_or(0, |value| value.len() as u64);
-                match matches(self.conditions, self.decoder, &log.name.topic, value, &record.headers).await {
+                let key = record.key.as_deref();
+                match self
+                    .conditions
+                    .matches(self.decoder, &log.name.topic, key, value, &record.headers)
+                    .await
+                {
                     Ok(true) if self.is_forward => return Ok((Some(record), progress)),
                     Ok(true) => {
                         (found, progress.uncompared, progress.example) = (Some(record), 0, None);

@@ -3,7 +3,7 @@
 //! Offsets have gaps, left by compaction, transaction markers and aborted records, and the API reads only forwards. So
 //! the previous record is found by a search that reads one record at a time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Result, anyhow, bail};
@@ -13,6 +13,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::{AdminClient, AdminError, stuck_partition};
 use chronik_schema::Decoder;
+use chronik_util::units::count;
 use futures::future::try_join_all;
 
 use super::search::search;
@@ -167,6 +168,8 @@ pub(super) struct Log<'a, S> {
     pub offsets: Range<i64>,
     pub high_watermark: i64,
     pub notes: Vec<String>,
+    /// The ranges that could not be read although they exist, by their first offset.
+    unreadable: BTreeMap<i64, SkippedOffsets>,
 }
 
 impl<'a, S: Source> Log<'a, S> {
@@ -178,6 +181,7 @@ impl<'a, S: Source> Log<'a, S> {
             offsets: offsets.log_start_offset..offsets.end_offset,
             high_watermark: offsets.high_watermark,
             notes: Vec::new(),
+            unreadable: BTreeMap::new(),
         }
     }
 
@@ -191,7 +195,17 @@ impl<'a, S: Source> Log<'a, S> {
         Ok(Self::new(source, &name.topic, &all.topic_id, *offsets))
     }
 
-    pub(super) fn found(self, record: Option<RecordView>) -> SeekResult<RecordView> {
+    pub(super) fn found(mut self, record: Option<RecordView>) -> SeekResult<RecordView> {
+        if let Some(SkippedOffsets { offset, reason, .. }) = self.unreadable.values().next() {
+            // The ranges of a bisection overlap.
+            let (mut total, mut end) = (0, 0);
+            for range in self.unreadable.values() {
+                total += range.end_offset.max(end).abs_diff(range.offset.max(end));
+                end = end.max(range.end_offset);
+            }
+            self.notes
+                .push(format!("Not read: {}, such as offset {offset}: {reason}.", count(total, "offset")));
+        }
         SeekResult { partition: self.name, offsets: self.offsets, record, notes: self.notes }
     }
 
@@ -221,7 +235,7 @@ impl<'a, S: Source> Log<'a, S> {
         Ok(self.found(record))
     }
 
-    /// Reads from the start of a range, and notes the first offset that cannot be read.
+    /// Reads from the start of a range, and notes the offsets that cannot be read.
     pub(super) async fn page(&mut self, range: Range<i64>, max_records: Option<u32>) -> Result<RecordPage> {
         let request = ReadRecordsRequest {
             partition: self.name.partition,
@@ -233,10 +247,8 @@ impl<'a, S: Source> Log<'a, S> {
         };
         let page = self.source.read(&self.name.topic, request).await?;
         self.offsets.start = self.offsets.start.max(page.log_start_offset);
-        let unreadable = page.skipped.iter().find(|skipped| skipped.code != SkippedOffsets::DELETED);
-        if let Some(SkippedOffsets { offset, reason, .. }) = unreadable.filter(|_| self.notes.is_empty()) {
-            self.notes.push(format!("Offset {offset} cannot be read: {reason}."));
-        }
+        let unreadable = page.skipped.iter().filter(|skipped| skipped.code != SkippedOffsets::DELETED);
+        self.unreadable.extend(unreadable.map(|skipped| (skipped.offset, skipped.clone())));
         Ok(page)
     }
 
@@ -281,6 +293,7 @@ impl<'a, S: Source> Log<'a, S> {
 mod tests {
     use std::cell::Cell;
 
+    use chronik_schema::search::Query;
     use futures::FutureExt;
     use proptest::prelude::*;
 
@@ -373,7 +386,8 @@ mod tests {
 
     fn matching(topic: &Topic, at: At) -> SeekResult<RecordView> {
         let name = PartitionName { topic: "t".into(), partition: 0 };
-        topic.seek(Seek::Matching(name, at, vec!["ms>=8".parse().unwrap()])).unwrap()
+        let query = Query { fields: vec!["ms>=8".parse().unwrap()], undecodable: false };
+        topic.seek(Seek::Matching(name, at, query)).unwrap()
     }
 
     proptest! {

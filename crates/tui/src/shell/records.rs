@@ -67,13 +67,7 @@ async fn decode(
     field: Field,
 ) -> Option<Decoded> {
     Some(match decoder?.decode(topic, field, bytes?, &record.headers).await? {
-        Ok(found) => {
-            let schema = match found.schema_id.filter(|_| !found.local) {
-                Some(id) => format!("{} schema {id}", found.format),
-                None => format!("{}, local schema", found.format),
-            };
-            Ok((schema, found.data.get().to_owned()))
-        }
+        Ok(found) => Ok((format!("decoded: {}", found.schema_label()), found.data.get().to_owned())),
         Err(undecoded) => Err(format!("not decoded: {}", undecoded.error)),
     })
 }

@@ -73,10 +73,9 @@ impl State {
 
     /// Adds the condition that was typed. A text that is not one stays, so that it can be corrected.
     pub(super) fn condition_typed(&mut self, text: &str) -> Vec<Action> {
-        match text.parse() {
-            Ok(condition) => {
+        match self.record.as_mut().map(|pane| pane.require(text)).transpose() {
+            Ok(seek) => {
                 self.mode = Mode::Rows;
-                let seek = self.record.as_mut().map(|pane| pane.require(condition));
                 self.read(seek)
             }
             Err(why) => {

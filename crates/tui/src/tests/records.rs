@@ -95,7 +95,9 @@ fn with_a_condition_the_keys_go_to_matching_records() {
     state.on(Event::Key(Key::Esc));
 
     let matching = |request, at| {
-        [Action::Read(request, Seek::Matching(orders(3), at, vec!["id>1000".parse().unwrap()]))]
+        let query =
+            chronik_schema::search::Query { fields: vec!["id>1000".parse().unwrap()], undecodable: false };
+        [Action::Read(request, Seek::Matching(orders(3), at, query))]
     };
     types(&mut state, "/id>1000");
     assert_eq!(state.on(Event::Key(Key::Enter)), matching(2, At::Before(10)));

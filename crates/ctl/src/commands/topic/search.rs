@@ -4,7 +4,7 @@
 use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{RecordBytes, SearchFilter};
 use chronik_common::admin::command::{CommandError, Report};
-use chronik_schema::search::Condition;
+use chronik_schema::search::{Condition, Query};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, value_parser};
 
@@ -13,7 +13,7 @@ use crate::support::completion;
 use crate::support::records::header;
 use crate::support::records::print::PrintArgs;
 use crate::support::records::range::RangeArgs;
-use crate::support::records::scan::{Choose, Scan};
+use crate::support::records::scan::{Likely, Scan};
 
 /// The arguments of `topic search`.
 #[derive(Debug, Clone, Args)]
@@ -22,6 +22,7 @@ use crate::support::records::scan::{Choose, Scan};
     "topic search orders --text timeout --since 1h --limit 20",
     "topic search orders --field customer.id=42 --header source=web -o json",
     "topic search orders --field 'total>=99.90' --field 'placed<2024-03-01' --proto order.proto",
+    "topic search orders --undecodable --schema-registry http://localhost:8081",
 ]))]
 #[command(group = ArgGroup::new("conditions").required(true).multiple(true))]
 #[command(group = ArgGroup::new("any_key").args(["key", "key_hex"]))]
@@ -30,7 +31,7 @@ pub struct SearchArgs {
     #[arg(add = completion::topics())]
     pub topic: String,
 
-    /// The key is exactly this; reads only the partitions that Java, librdkafka and sarama choose for it
+    /// The key is exactly this; the partitions that the usual partitioners choose for it are read first
     #[arg(short, long, group = "conditions")]
     pub key: Option<String>,
 
@@ -53,11 +54,15 @@ pub struct SearchArgs {
     #[arg(long, value_name = "PATH=VALUE", group = "conditions")]
     pub field: Vec<Condition>,
 
-    /// Look for the key in every partition
+    /// The key or value cannot be decoded, or the value has no schema; without schemas, the value is not JSON
+    #[arg(long, group = "conditions")]
+    pub undecodable: bool,
+
+    /// Look for the key in every partition, which is the default
     #[arg(long, conflicts_with = "partition")]
     pub all_partitions: bool,
 
-    /// Also look for the key where it belonged when the topic had N partitions; may be repeated
+    /// Also look first where the key belonged when the topic had N partitions; may be repeated
     #[arg(long, value_name = "N", requires = "any_key", conflicts_with_all = ["partition", "all_partitions"])]
     #[arg(value_parser = value_parser!(i32).range(1..))]
     pub earlier_partitions: Vec<i32>,
@@ -80,7 +85,8 @@ impl SearchArgs {
             headers: self.header.iter().map(|text| header(text)).collect(),
             fields: Vec::new(),
         };
-        let key = key.filter(|_| !self.all_partitions);
+        let query = Query { fields: self.field, undecodable: self.undecodable };
+        // A producer may send a key to any partition, so these only decide the order.
         let candidates = |count: i32| {
             let counts =
                 self.earlier_partitions.iter().copied().filter(|earlier| *earlier < count).chain([count]);
@@ -90,8 +96,8 @@ impl SearchArgs {
                 })
                 .collect()
         };
-        let choose = key.is_some().then_some::<Choose<'_>>(&candidates);
-        Scan::new(call, &self.topic, &self.range, &self.print, Some((filter, self.field)))?.run(choose).await
+        let likely = key.is_some().then_some::<Likely<'_>>(&candidates);
+        Scan::new(call, &self.topic, &self.range, &self.print, Some((filter, query)))?.run(likely).await
     }
 }
 

@@ -29,11 +29,20 @@ pub(super) struct RecordDecoder {
     decoder: Arc<Decoder>,
     topic: String,
     reported: BTreeSet<String>,
+    has_decoded_value: bool,
+    /// The partition and the offset of the first value without a schema.
+    first_plain: Option<(i32, i64)>,
 }
 
 impl RecordDecoder {
     pub(super) fn new(decoder: Arc<Decoder>, topic: &str) -> Self {
-        Self { decoder, topic: topic.to_owned(), reported: BTreeSet::new() }
+        Self {
+            decoder,
+            topic: topic.to_owned(),
+            reported: BTreeSet::new(),
+            has_decoded_value: false,
+            first_plain: None,
+        }
     }
 
     pub(super) async fn decode(&self, record: &RecordView) -> Parts {
@@ -44,6 +53,7 @@ impl RecordDecoder {
     }
 
     /// Returns a message for each reason that has not been reported yet, for formats that have no place for reasons.
+    /// These also print plain values like decoded ones, so the first plain value is reported once there are both.
     pub(super) fn new_failures(&mut self, record: &RecordView, parts: &Parts) -> Vec<String> {
         let mut messages = Vec::new();
         for (name, part) in [("key", &parts.key), ("value", &parts.value)] {
@@ -56,6 +66,16 @@ impl RecordDecoder {
                     record.partition, record.offset
                 ));
             }
+        }
+        let was_mixed = self.has_decoded_value && self.first_plain.is_some();
+        self.has_decoded_value |= matches!(parts.value, Some(Part::Decoded(_)));
+        if record.value.is_some() && parts.value.is_none() {
+            self.first_plain.get_or_insert((record.partition, record.offset));
+        }
+        if let Some((partition, offset)) = self.first_plain.filter(|_| self.has_decoded_value && !was_mixed) {
+            messages.push(format!(
+                "The value at {partition}:{offset} has no schema, and is printed as it is; topic search --undecodable finds all such values."
+            ));
         }
         messages
     }

@@ -1,15 +1,15 @@
-//! Applies the conditions of `--field` to the records that the nodes send, and counts those that cannot be compared.
+//! Applies `--field` and `--undecodable` to the records that the nodes send, and counts those that cannot be compared.
 //!
-//! Nodes know no schemas, and only `=`. If that suffices, they select the records, and this module only removes those
-//! whose numbers are equal after rounding.
+//! Nodes know no schemas, and only `=`. They drop the JSON values that fail such a condition, and send all others.
 //!
 //! Must never: drop a record that was not compared without counting it.
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{JsonField, RecordView};
+use chronik_admin_types::v1::{JsonField, RecordView, SearchFilter};
+use chronik_log::search::{MAX_CONDITIONS, conditions};
 use chronik_schema::Decoder;
-use chronik_schema::search::{self, Condition, NotCompared};
+use chronik_schema::search::{self, Condition, NotCompared, Query};
 use chronik_util::units::count;
 use serde::Serialize;
 
@@ -34,20 +34,18 @@ impl Uncompared {
 }
 
 pub(super) struct FieldSearch {
-    conditions: Vec<Condition>,
+    query: Query,
     decoder: Option<Arc<Decoder>>,
     /// The [presence](Condition::presence) of each path that no examined record has had.
     absent: Vec<Condition>,
     /// The records that are known to lack all of `absent`.
     examined: u64,
-    /// Whether a record may have been missed.
-    pub has_fault: bool,
 }
 
 impl FieldSearch {
-    pub(super) fn new(conditions: Vec<Condition>, decoder: Option<Arc<Decoder>>) -> Self {
-        let absent = conditions.iter().map(Condition::presence).collect();
-        Self { conditions, decoder, absent, examined: 0, has_fault: false }
+    pub(super) fn new(query: Query, decoder: Option<Arc<Decoder>>) -> Self {
+        let absent = query.fields.iter().map(Condition::presence).collect();
+        Self { query, decoder, absent, examined: 0 }
     }
 
     /// Notes which of the paths a record has.
@@ -76,37 +74,41 @@ impl FieldSearch {
 
     /// Returns the conditions with `=`.
     pub(super) fn equalities(&self) -> Vec<JsonField> {
-        self.conditions.iter().filter_map(Condition::for_nodes).collect()
+        self.query.fields.iter().filter_map(Condition::for_nodes).collect()
     }
 
-    fn has_comparison(&self) -> bool {
-        self.conditions.iter().any(|condition| condition.for_nodes().is_none())
+    /// Adds as many conditions with `=` to the filter of the nodes as these accept.
+    pub(super) fn add_equalities_to(&self, filter: &mut SearchFilter) {
+        let accepted = MAX_CONDITIONS.saturating_sub(conditions(filter));
+        filter.fields.extend(self.equalities().into_iter().take(accepted));
     }
 
-    /// Whether the nodes cannot apply the conditions, and so have to send every record.
-    pub(super) fn is_local(&self) -> bool {
-        !self.conditions.is_empty() && (self.decoder.is_some() || self.has_comparison())
+    /// Whether every record that the nodes send is a match.
+    pub(super) fn is_empty(&self) -> bool {
+        self.query.is_empty()
     }
 
-    /// Whether a record meets the conditions. If that is unknown, the record is counted in `uncompared`.
+    /// Whether a record meets the conditions.
+    pub(super) async fn evaluate(&self, topic: &str, record: &RecordView) -> Result<bool, NotCompared> {
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        self.query.matches(self.decoder.as_deref(), topic, key, value, &record.headers).await
+    }
+
+    /// Like [`Self::evaluate`]. If the outcome is unknown, the record is counted in `uncompared`.
     pub(super) async fn matches(
         &mut self,
         topic: &str,
         record: &RecordView,
         uncompared: &mut Vec<Uncompared>,
     ) -> bool {
-        if self.conditions.is_empty() {
+        if self.is_empty() {
             return true;
         }
         self.examine(topic, record).await;
-        let (decoder, value) = (self.decoder.as_deref(), record.value.as_deref());
-        let why = match search::matches(&self.conditions, decoder, topic, value, &record.headers).await {
+        let mut reason = match self.evaluate(topic, record).await {
             Ok(is_match) => return is_match,
-            Err(why) => why,
+            Err(why) => why.to_string(),
         };
-        // With `=`, a value that is not JSON has never changed the exit code.
-        self.has_fault |= why != NotCompared::NotJson || self.has_comparison();
-        let mut reason = why.to_string();
         if uncompared.len() >= MAX_REASONS && uncompared.iter().all(|known| known.reason != reason) {
             OTHER_REASONS.clone_into(&mut reason);
         }
@@ -129,27 +131,18 @@ mod tests {
 
     #[tokio::test]
     async fn records_that_are_not_compared_are_counted_by_reason() {
-        for (condition, values, is_local, has_fault, lines) in [
-            ("a=1", &["x", "y"][..], false, false, &["2 records, first at 0:1: the value is not JSON"][..]),
-            (
-                "a>0",
-                &["x", r#"{"a":"b"}"#, "y"],
-                true,
-                true,
-                &["2 records", "1 record, first at 0:2: a>0: the field"],
-            ),
-            ("a>0", &[r#"{"a":0}"#], true, false, &[]),
+        for (condition, values, lines) in [
+            ("a=1", &["x", "y"][..], &["2 records, first at 0:1: the value is not JSON"][..]),
+            ("a>0", &["x", r#"{"a":"b"}"#, "y"], &["2 records", "1 record, first at 0:2: a>0: the field"]),
+            ("a>0", &[r#"{"a":0}"#], &[]),
         ] {
-            let (mut search, mut uncompared) =
-                (FieldSearch::new(vec![condition.parse().unwrap()], None), Vec::new());
+            let query = Query { fields: vec![condition.parse().unwrap()], undecodable: false };
+            let (mut search, mut uncompared) = (FieldSearch::new(query, None), Vec::new());
             for (offset, value) in (0..).zip([r#"{"a":1}"#].iter().chain(values)) {
                 let record = RecordView { offset, value: Some((*value).into()), ..RecordView::default() };
                 assert_eq!(search.matches("t", &record, &mut uncompared).await, offset == 0);
             }
-            assert_eq!(
-                (search.is_local(), search.has_fault, uncompared.len()),
-                (is_local, has_fault, lines.len())
-            );
+            assert_eq!(uncompared.len(), lines.len());
             for (found, expected) in uncompared.iter().zip(lines) {
                 assert!(found.line().contains(expected), "{}", found.line());
             }

@@ -74,6 +74,8 @@ pub enum Piece {
 }
 
 const PLACEHOLDERS: &str = "tpoTdksKSh";
+/// Begins the remark that follows a decoded key or value in a line of text.
+const DECODED: &str = "(decoded: ";
 
 impl Format {
     fn parse(text: &str) -> Result<Self> {
@@ -226,8 +228,17 @@ impl Printer {
                 Some(bytes) if bytes.is_empty() && decoded.is_none() => out.extend(b"(empty)"),
                 Some(_) => self.part(part.as_ref(), decoded.as_ref(), out),
             }
-            if let Some(Part::Undecoded(undecoded)) = decoded {
-                out.extend(format!(" (not decoded: {})", undecoded.error).as_bytes());
+            match decoded {
+                Some(Part::Decoded(found)) => {
+                    out.extend(format!(" {DECODED}{})", found.schema_label()).as_bytes())
+                }
+                Some(Part::Undecoded(failure)) => {
+                    out.extend(format!(" (not decoded: {})", failure.error).as_bytes())
+                }
+                None if self.format == Format::Text && part.as_deref().is_some_and(looks_decoded) => {
+                    out.extend(b" (plain text)")
+                }
+                None => {}
             }
         }
         if !record.headers.is_empty() {
@@ -284,6 +295,11 @@ impl Printer {
         let text = if self.format == Format::Hex { Cow::Owned(hex(bytes)) } else { escaped(bytes) };
         out.extend(text.as_bytes());
     }
+}
+
+/// Whether plain bytes end like a decoded key or value, as a copied line of output does.
+fn looks_decoded(bytes: &[u8]) -> bool {
+    bytes.trim_ascii_end().ends_with(b")") && String::from_utf8_lossy(bytes).contains(DECODED)
 }
 
 /// Renders a timestamp in UTC, in a form that `--since` reads.

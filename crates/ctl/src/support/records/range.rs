@@ -19,7 +19,7 @@ pub struct RangeArgs {
     #[arg(long, group = "start", value_parser = value_parser!(i64).range(0..))]
     pub offset: Option<i64>,
 
-    /// Start at the first record at or after this time, such as 10m or "2026-11-28 08:00"
+    /// Read only records with a timestamp at or after this time, such as 10m or "2026-11-28 08:00"
     #[arg(long, group = "start", value_name = "TIME", value_parser = time::parse)]
     since: Option<Time>,
 
@@ -31,7 +31,10 @@ pub struct RangeArgs {
     #[arg(long, value_name = "OFFSET", value_parser = value_parser!(i64).range(0..))]
     pub until_offset: Option<i64>,
 
-    /// Stop before the first record at or after this time
+    /// Read only records with a timestamp before this time
+    ///
+    /// Timestamps need not rise with the offsets, so the leaders examine the rest of each partition. --until-offset and
+    /// --limit end that earlier.
     #[arg(long, value_name = "TIME", value_parser = time::parse)]
     until: Option<Time>,
 

@@ -2,20 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::v1::{SkippedOffsets, ranges};
+use chronik_admin_types::v1::ranges;
 use chronik_util::units::{bytes, count};
 use serde::Serialize;
 
 use super::fields::Uncompared;
 
-/// The codes of [`NotRead`] that chronikctl assigns. Nodes assign those of [`SkippedOffsets`].
+/// The codes of [`NotRead`] that chronikctl assigns. Nodes assign those of the offsets that they skip.
 pub(super) const OTHER_PARTITION: &str = "other_partition";
 pub(super) const OPEN_TRANSACTION: &str = "open_transaction";
 pub(super) const UNAVAILABLE: &str = "unavailable";
 pub(super) const LIMIT: &str = "limit";
 pub(super) const INTERRUPTED: &str = "interrupted";
 
-/// The most ranges of offsets that are listed for one reason. Beyond that, only their partitions are.
+/// The most ranges of offsets that are listed for one reason. Beyond that, only their size and their partitions are.
 const MAX_LISTED: usize = 3;
 
 #[derive(Debug, Default, Serialize)]
@@ -50,9 +50,8 @@ impl NotRead {
         Self { partition, offset, end_offset, code: code.into(), reason: reason.into() }
     }
 
-    /// Whether a fault of the cluster or of the data is the cause.
-    pub(super) fn is_fault(&self) -> bool {
-        [UNAVAILABLE, SkippedOffsets::UNDECODABLE].contains(&self.code.as_str())
+    fn length(&self) -> u64 {
+        self.offset.zip(self.end_offset).map_or(0, |(offset, end_offset)| end_offset.abs_diff(offset))
     }
 }
 
@@ -102,7 +101,10 @@ pub(super) fn not_read_lines(not_read: &[NotRead]) -> Vec<String> {
         let all = partitions(&entries.iter().map(|entry| entry.partition).collect());
         let what = match entries.iter().map(offsets).collect::<Option<Vec<_>>>() {
             Some(listed) if listed.len() <= MAX_LISTED => listed.join(", "),
-            Some(_) => format!("parts of {all}"),
+            Some(_) => format!(
+                "{} of {all}",
+                count(entries.iter().map(|entry| entry.length()).sum::<u64>(), "offset")
+            ),
             None => all,
         };
         format!("Not read: {what}: {reason}.")
@@ -129,7 +131,7 @@ mod tests {
         }
         let expected = [
             "Not read: offsets 0-8 of partition 0: deleted.",
-            "Not read: parts of partitions 1-4: limit.",
+            "Not read: 4 offsets of partitions 1-4: limit.",
             "Not read: partitions 10,20,30,40: no leader.",
         ];
         assert_eq!(not_read_lines(&summary.not_read), expected);

@@ -162,8 +162,8 @@ impl Writer {
             end_offset: Some(last + 1),
             max_records: u32::try_from(last + 1 - first).ok(),
             isolation: IsolationLevel::ReadUncommitted,
-            filter: None,
             topic_id: Some(source.topic().to_string()),
+            ..ReadRecordsRequest::default()
         };
         let page = self.records.read(origin.topic, request, &Caller::node()).await?;
         pending.retain(|(offset, _)| *offset < page.next_offset);

@@ -26,7 +26,7 @@ use crate::data::records::Records;
 use crate::data::topics::Topics;
 use chronik_admin_types::ErrorCode::{PartitionUnavailable, TopicReplaced};
 use chronik_kafka::RecentUses;
-use chronik_metadata::{BrokerId, MetadataImage, Topic, is_internal};
+use chronik_metadata::{BrokerId, MetadataImage, SAFEGUARD_LEVEL, Topic, is_internal};
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
 
@@ -92,6 +92,11 @@ fn same_topic<'a>(
         return Err(conflict(TopicReplaced, message, "start again to use the new topic"));
     }
     Ok(topic)
+}
+
+/// Whether every leader accepts a period and `include_uncompared`. A node of level 19 rejects these fields.
+fn has_extended_reads(image: &MetadataImage) -> bool {
+    image.level() >= SAFEGUARD_LEVEL
 }
 
 fn topic_id(topic: &Topic) -> String {

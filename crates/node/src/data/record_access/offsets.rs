@@ -12,7 +12,7 @@ use futures::{StreamExt, stream};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
-use super::{RecordAccess, same_topic, topic_id};
+use super::{RecordAccess, has_extended_reads, same_topic, topic_id};
 use crate::base::caller::Caller;
 use crate::base::context::groups_of;
 use crate::base::errors::{ServiceError, partition_named};
@@ -61,7 +61,12 @@ impl RecordAccess {
         let with_partition =
             |it: Outcome| (it.as_ref().map_or_else(|no| no.partition, |found| found.partition), it);
         let outcomes = |_, _, reply: Vec<Outcome>| reply.into_iter().map(with_partition).collect();
-        let mut offsets = RecordOffsets { topic_id: topic_id(topic), partition_count, ..Default::default() };
+        let mut offsets = RecordOffsets {
+            topic_id: topic_id(topic),
+            partition_count,
+            has_extended_reads: has_extended_reads(&image),
+            ..Default::default()
+        };
         for (partition, response) in self.context.caller.call_leaders(&groups, TIMEOUTS, call, outcomes).await
         {
             match response {
@@ -85,16 +90,18 @@ impl RecordAccess {
             let unavailable = |reason: String| UnavailablePartition { partition, reason };
             let replica = replica.map_err(unavailable)?;
             let too_slow = || unavailable("the lookup by time took too long".into());
+            // Taken first, so that the lookup covers every record below this high watermark.
+            let bounds = replica.empty_slice();
             let offset_at = match at_ms {
                 Some(_) if Instant::now() >= deadline => return Err(too_slow()),
                 Some(at_ms) => timeout_at(deadline, replica.first_not_before(at_ms.max(0)))
                     .await
                     .map_err(|_| too_slow())?
                     .map_err(|error| unavailable(error.to_string()))?
-                    .map(|found| found.offset),
+                    .map(|found| found.offset)
+                    .filter(|offset| *offset < bounds.high_watermark),
                 None => None,
             };
-            let bounds = replica.empty_slice();
             Ok(PartitionOffsets {
                 partition,
                 log_start_offset: bounds.log_start_offset,

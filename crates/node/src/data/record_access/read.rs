@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
 use super::scanner::{AuthoredPage, Scanner};
-use super::{RecordAccess, partition_unavailable, same_topic};
+use super::{RecordAccess, has_extended_reads, partition_unavailable, same_topic};
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, invalid, partition_named};
 use chronik_cluster::calls::{Method, PeerError, Raw, json_call, write_json};
@@ -66,9 +66,9 @@ impl RecordAccess {
         request: ReadRecordsRequest,
         caller: &Caller,
     ) -> Result<Page, ServiceError> {
-        check(&request)?;
         let partition = request.partition;
         let image = self.context.metadata.image();
+        check(&request, has_extended_reads(&image))?;
         same_topic(&image, topic, request.topic_id.as_deref(), caller)?;
         let group = partition_named(&image, topic, partition, caller)?.group;
         drop(image);
@@ -104,7 +104,8 @@ impl RecordAccess {
 
     async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<AuthoredPage, String> {
         let partition = self.led(group).await?;
-        let is_search = request.filter.is_some();
+        // With an end of the period, the rest of the log is examined, although it has few records to return.
+        let is_search = request.filter.is_some() || request.until_ms.is_some();
         let workers = if is_search { &self.searchers } else { &self.readers };
         let is_small = !is_search && request.max_records.is_some_and(|most| most <= FEW_RECORDS);
         let slice_bytes = if is_small { SMALL_SLICE_BYTES } else { SLICE_BYTES };
@@ -113,7 +114,14 @@ impl RecordAccess {
             IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,
         };
         let (began, mut scanner) = (Instant::now(), Scanner::new(&request));
-        while !scanner.is_done() {
+        loop {
+            if let Some(since_ms) = request.since_ms {
+                let end_of_older = partition.end_of_older(scanner.page().next_offset, since_ms);
+                scanner.skip_older(end_of_older.min(end_offset(&partition.empty_slice(), request.isolation)));
+            }
+            if scanner.is_done() {
+                break;
+            }
             let from = scanner.page().next_offset;
             let has_progress = from > request.offset;
             if has_progress && (began.elapsed() >= STEP_TIME || scanner.page().scanned_bytes >= STEP_BYTES) {
@@ -159,7 +167,16 @@ pub(super) fn end_offset(bounds: &Slice, isolation: IsolationLevel) -> i64 {
     }
 }
 
-fn check(request: &ReadRecordsRequest) -> Result<(), ServiceError> {
+fn check(request: &ReadRecordsRequest, has_extended_reads: bool) -> Result<(), ServiceError> {
+    let is_extended = request.since_ms.is_some() || request.until_ms.is_some() || request.include_uncompared;
+    if is_extended && !has_extended_reads {
+        let message = "since_ms, until_ms and include_uncompared need feature level 20";
+        return Err(invalid(
+            InvalidFilter,
+            message,
+            "finish the upgrade of the cluster, or omit these fields",
+        ));
+    }
     if request.offset < 0 || request.end_offset.is_some_and(|end| end < 0) {
         return Err(invalid(InvalidOffset, "an offset cannot be negative", "offsets begin at 0"));
     }

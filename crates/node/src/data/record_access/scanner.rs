@@ -1,7 +1,8 @@
 //! Fills a page with records from slices of a log. Pure.
 //!
 //! Only records that enter the page are copied. A search does not parse the records of a batch whose bytes cannot
-//! contain a match.
+//! contain a match. Timestamps need not rise with the offsets, and a batch's header has only the greatest one. So a
+//! batch before the requested period is not decompressed, but one that seems to lie after it must be.
 
 use std::collections::BTreeMap;
 
@@ -52,7 +53,7 @@ impl From<AuthoredPage> for RecordPage {
 }
 
 pub(super) struct Scanner {
-    partition: i32,
+    request: ReadRecordsRequest,
     end_offset: i64,
     max_records: usize,
     filter: Option<Filter>,
@@ -65,10 +66,10 @@ pub(super) struct Scanner {
 impl Scanner {
     pub(super) fn new(request: &ReadRecordsRequest) -> Self {
         Self {
-            partition: request.partition,
+            request: request.clone(),
             end_offset: request.end_offset.unwrap_or(i64::MAX),
             max_records: request.max_records.map_or(usize::MAX, |most| most as usize),
-            filter: request.filter.as_ref().map(Filter::new),
+            filter: request.filter.as_ref().map(|filter| Filter::new(filter, request.include_uncompared)),
             page: RecordPage { next_offset: request.offset, ..RecordPage::default() },
             authors: Vec::new(),
             page_bytes: 0,
@@ -96,6 +97,11 @@ impl Scanner {
         self.skip(log_start_offset, SkippedOffsets::DELETED, "they were deleted".into());
     }
 
+    /// Continues at `offset`, because the records before it are older than the period.
+    pub(super) fn skip_older(&mut self, offset: i64) {
+        self.advance(offset);
+    }
+
     /// Examines the batches of a slice from the page's next offset on.
     pub(super) fn scan(&mut self, slice: &Slice) {
         let aborted: BTreeMap<(i64, i64), i64> =
@@ -119,7 +125,7 @@ impl Scanner {
             let end = header.base_offset + i64::from(header.last_offset_delta) + 1;
             self.advance(header.base_offset);
             self.page.scanned_bytes += header.size as u64;
-            if header.is_control() || is_aborted(&header) {
+            if header.is_control() || is_aborted(&header) || self.is_outside_period(&header) {
                 self.advance(end);
                 continue;
             }
@@ -138,6 +144,14 @@ impl Scanner {
                 self.skip(end, SkippedOffsets::UNDECODABLE, reason);
             }
         }
+    }
+
+    /// Whether a header proves that no record of its batch is in the period.
+    fn is_outside_period(&self, header: &BatchHeader) -> bool {
+        if header.is_log_append_time() {
+            return !self.request.is_in_period(header.max_timestamp);
+        }
+        self.request.since_ms.is_some_and(|since_ms| (0..since_ms).contains(&header.max_timestamp))
     }
 
     /// Examines the records of a batch that ends before the offset `end`.
@@ -159,7 +173,9 @@ impl Scanner {
             if self.is_done() {
                 return Ok(());
             }
-            if self.filter.as_ref().is_none_or(|filter| filter.matches(&record, bytes)) {
+            if self.request.is_in_period(record.timestamp)
+                && self.filter.as_ref().is_none_or(|filter| filter.matches(&record, bytes))
+            {
                 self.add(offset, &record, bytes, Author::of(records.header()));
                 if self.is_full {
                     return Ok(());
@@ -190,7 +206,7 @@ impl Scanner {
             value: value.map(RecordBytes::from),
         };
         self.page.records.push(RecordView {
-            partition: self.partition,
+            partition: self.request.partition,
             offset,
             timestamp_ms: record.timestamp,
             key: record.key.map(RecordBytes::from),
@@ -217,7 +233,7 @@ impl Scanner {
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
-    use chronik_admin_types::v1::SearchFilter;
+    use chronik_admin_types::v1::{JsonField, SearchFilter};
 
     use super::*;
     use chronik_log::batch::PREFIX_LEN;
@@ -258,6 +274,34 @@ mod tests {
         let filter = Some(SearchFilter { text: vec!["c".into()], ..SearchFilter::default() });
         let page = scan(&batches, ReadRecordsRequest { filter, ..from_one });
         assert_eq!((offsets(&page), page.scanned_records), ((vec![2], 5), 4));
+    }
+
+    #[test]
+    fn a_period_is_found_among_unordered_timestamps() {
+        let timed = |timestamps: &[i64]| {
+            let mut builder = BatchBuilder::new();
+            for timestamp in timestamps {
+                builder.push(*timestamp, None, None);
+            }
+            builder.finish().unwrap().to_vec()
+        };
+        let batches = [timed(&[1, 9]), timed(&[10, 99, 3]), timed(&[20, 19]), timed(&[50])];
+        let request = ReadRecordsRequest { since_ms: Some(10), until_ms: Some(20), ..Default::default() };
+        let page = scan(&batches, request);
+        assert_eq!(offsets(&page), (vec![2, 6], 8));
+        assert_eq!(page.scanned_records, 6, "the header of the first batch suffices");
+    }
+
+    #[test]
+    fn values_that_cannot_be_compared_are_returned_on_request() {
+        let batches = [batch(&[b"text"]), batch(&[br#"{"a":"y"}"#, br#"{"a":"x"}"#, b"{"])];
+        let fields = vec![JsonField { path: vec!["a".into()], value: "x".into() }];
+        let filter = Some(SearchFilter { fields, ..SearchFilter::default() });
+        for (include_uncompared, expected) in [(false, vec![2]), (true, vec![0, 2, 3])] {
+            let request =
+                ReadRecordsRequest { filter: filter.clone(), include_uncompared, ..Default::default() };
+            assert_eq!(offsets(&scan(&batches, request)), (expected, 4));
+        }
     }
 
     #[test]

@@ -7,7 +7,8 @@ use chronik_admin_types::v1::SearchFilter;
 use chronik_common::admin::command::CommandError;
 use chronik_util::units::{bytes, count};
 
-use super::{Cursor, Scan};
+use super::Scan;
+use super::cursor::Cursor;
 use crate::support::records::notify;
 use crate::support::records::summary::not_read_lines;
 

@@ -97,6 +97,7 @@ impl ConsumerGroups {
             isolation: IsolationLevel::ReadCommitted,
             filter: Some(SearchFilter { headers: vec![of_group], ..SearchFilter::default() }),
             topic_id: request.topic_id.clone(),
+            ..ReadRecordsRequest::default()
         };
         let mut read: AuthoredPage = records.read_as(&topic, read, caller).await?;
         let mut found = std::mem::take(&mut read.page.records);
@@ -231,8 +232,8 @@ impl Return<'_> {
                 end_offset: Some(end),
                 max_records: u32::try_from(end - first.offset).ok(),
                 isolation: IsolationLevel::ReadUncommitted,
-                filter: None,
                 topic_id: Some(self.topic.id.to_string()),
+                ..ReadRecordsRequest::default()
             };
             let page = self.records.read(&self.topic.name, request, self.caller).await?;
             if first.offset >= page.end_offset {

@@ -1,0 +1,95 @@
+//! All conditions of a search that need the decoded record.
+//!
+//! Must never: call a record undecodable because the registry has failed.
+
+use std::fmt;
+
+use anyhow::Result;
+use chronik_log::RecordHeader;
+
+use super::{Condition, NotCompared, json_in, matches, require_no_schema};
+use crate::{Decoder, Field};
+
+/// The text that stands for [`Query::undecodable`] among conditions.
+const UNDECODABLE: &str = "undecodable";
+
+/// The conditions that a record must meet.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Query {
+    /// The conditions on the fields of its value.
+    pub fields: Vec<Condition>,
+    /// Whether it must be undecodable: its key or value does not fit its schema, or its value has none. Without a
+    /// decoder, this means that its value is not JSON.
+    pub undecodable: bool,
+}
+
+impl Query {
+    /// Whether every record meets it.
+    pub fn is_empty(&self) -> bool {
+        self.fields.is_empty() && !self.undecodable
+    }
+
+    /// Adds a [`Condition`], or the word `undecodable`.
+    pub fn add(&mut self, text: &str) -> Result<()> {
+        if text == UNDECODABLE {
+            self.undecodable = true;
+        } else {
+            self.fields.push(text.parse()?);
+        }
+        Ok(())
+    }
+
+    /// Whether a record meets all conditions. One that is not met decides, even if another cannot be evaluated.
+    pub async fn matches(
+        &self,
+        decoder: Option<&Decoder>,
+        topic: &str,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        headers: &[RecordHeader],
+    ) -> Result<bool, NotCompared> {
+        let mut outcome = Ok(true);
+        if self.undecodable {
+            outcome = is_undecodable(decoder, topic, key, value, headers).await;
+        }
+        if self.fields.is_empty() || outcome == Ok(false) {
+            return outcome;
+        }
+        if matches(&self.fields, decoder, topic, value, headers).await? { outcome } else { Ok(false) }
+    }
+}
+
+impl fmt::Display for Query {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let fields = self.fields.iter().map(|condition| condition.text.as_str());
+        let all: Vec<_> = fields.chain(self.undecodable.then_some(UNDECODABLE)).collect();
+        f.write_str(&all.join(", "))
+    }
+}
+
+async fn is_undecodable(
+    decoder: Option<&Decoder>,
+    topic: &str,
+    key: Option<&[u8]>,
+    value: Option<&[u8]>,
+    headers: &[RecordHeader],
+) -> Result<bool, NotCompared> {
+    let Some(decoder) = decoder else {
+        let Some(value) = value.filter(|value| json_in(value).is_none()) else { return Ok(false) };
+        return require_no_schema(value, headers).map(|()| true);
+    };
+    let mut outcome = Ok(false);
+    for (field, bytes) in [(Field::Value, value), (Field::Key, key)] {
+        let Some(bytes) = bytes else { continue };
+        match decoder.decode(topic, field, bytes, headers).await {
+            Some(Err(failure)) if failure.schema_id.is_none() => {
+                outcome = Err(NotCompared::Failed(failure.error))
+            }
+            Some(Err(_)) => return Ok(true),
+            // Plain keys are usual beside values that have a schema.
+            None if field == Field::Value => return Ok(true),
+            Some(Ok(_)) | None => {}
+        }
+    }
+    outcome
+}
