@@ -142,4 +142,8 @@ pub enum Standing {
     Member,
     /// Its configuration lets it join without an invitation.
     SelfInvited,
+    /// A member with its registered data directory, which has verified that it responds at its Raft address. Another
+    /// broker that is registered with that address cannot be running there, so the member may use its addresses. The
+    /// other broker's registration stays as it is, because it decides which process may return under that id.
+    Relocated,
 }

@@ -9,6 +9,7 @@
 use chronik_sasl::UserChange;
 use chronik_util::VersionRange;
 
+use super::broker::Standing;
 use super::command::Command;
 use super::link::LinkChange;
 use super::timelines::TimelineChange;
@@ -30,6 +31,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
 /// The cluster has one policy ([`Command::ReportPolicy`]), and stops copying exposed topics ([`Command::MarkExposed`]).
+/// A member can take the addresses of one that is down ([`Standing::Relocated`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
@@ -188,6 +190,7 @@ pub fn level_of(command: &Command) -> Level {
         Command::RecordUnknownOutcome { group: _, outcome: _ }
         | Command::RecordEvictions { changes: _ }
         | Command::ReportPolicy { id: _, report: _, unmet: _ }
+        | Command::RegisterBroker { standing: Standing::Relocated, .. }
         | Command::AcceptExposure
         | Command::MarkExposed { partitions: _ }
         | Command::AcceptGaps { partitions: _ }

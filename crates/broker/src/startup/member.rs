@@ -194,7 +194,7 @@ impl Member {
             biased;
             why = metadata.lost() => return Err(StartError::MetadataLost(why)),
             loss = positions::loss(&self.positions, groups.wal()) => return Err(loss),
-            registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions), &self.me, progress) => registered?,
+            registered = register(config, &*host.wal.disk, identity, &metadata, (peers, &self.positions, liveness), &self.me, progress) => registered?,
             why = duplicate.clone() => {
                 // A directory at the address that it has registered itself may be the original.
                 if metadata.image().broker(config.node_id).is_none_or(|me| me.endpoints.raft != config.advertise.raft) {

@@ -11,7 +11,7 @@ use chronik_node::data::access::keys::is_issued;
 use chronik_util::HostPort;
 use chronik_util::retry::Backoff;
 use tokio::time::Instant;
-use tracing::warn;
+use tracing::{info, warn};
 use uuid::Uuid;
 
 use super::admin_key::keep_admin_key;
@@ -26,11 +26,13 @@ use chronik_cluster::joining::JoiningNode;
 use chronik_cluster::wait_reasons::WaitReasons;
 use chronik_cluster::{MetadataLog, ProposalError};
 use chronik_metadata::{
-    AdminKey, Command, Endpoints, MIN_SERVING_LEVEL, MetadataError, MetadataImage, Outcome, Standing,
+    AdminKey, BrokerId, Command, Endpoints, MIN_SERVING_LEVEL, MetadataError, MetadataImage, Outcome,
+    Standing,
 };
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
-use chronik_raft::transport::{Dialer, Peers, Positions};
+use chronik_raft::liveness::Liveness;
+use chronik_raft::transport::{Dialer, Peers, Positions, hello};
 use chronik_status::views::starting::Stage;
 use chronik_wal::disk::Disk;
 
@@ -83,7 +85,7 @@ pub(super) async fn register(
     disk: &dyn Disk,
     identity: &Identity,
     metadata: &MetadataLog,
-    (peers, positions): (&Peers, &Positions),
+    (peers, positions, liveness): (&Peers, &Positions, &Liveness),
     node: &JoiningNode,
     progress: &Progress,
 ) -> Result<(), StartError> {
@@ -102,7 +104,7 @@ pub(super) async fn register(
     // A leader that raises the level for absent nodes may overwrite a registration that arrives at that moment.
     loop {
         if let Outcome::BrokerRegistered { incarnation } =
-            register_endpoints(config, identity, metadata, peers, &node.wait_reasons).await?
+            register_endpoints(config, identity, metadata, (peers, liveness), node).await?
             && incarnation != own
         {
             positions.report_loss(format!(
@@ -134,33 +136,50 @@ pub(super) async fn register(
     Ok(())
 }
 
-/// Registers this node's addresses. A node that has moved may have the previous address of another node that has
-/// moved too. It then releases its own previous addresses, in case they were swapped, and waits for the other node.
+/// Registers this node's addresses, which may still be registered to another node.
+///
+/// If that node is down and this one responds at its Raft address, this node does not wait for it: with an empty disk,
+/// it would in turn wait for this node's replicas. Otherwise a node that has moved releases its own previous addresses,
+/// in case they were swapped, and waits for the other node.
 async fn register_endpoints(
     config: &NodeConfig,
     identity: &Identity,
     metadata: &MetadataLog,
-    peers: &Peers,
-    wait_reasons: &WaitReasons,
+    (peers, liveness): (&Peers, &Liveness),
+    node: &JoiningNode,
 ) -> Result<Outcome, StartError> {
-    let registration = |endpoints| Command::RegisterBroker {
+    let registration_as = |standing, endpoints| Command::RegisterBroker {
         id: config.node_id,
         directory_id: identity.directory_id,
         endpoints,
         rack: config.rack.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
         levels: known_levels(config),
-        standing: if identity.is_initial_voter() { Standing::InitialVoter } else { Standing::Member },
+        standing,
     };
+    let standing = if identity.is_initial_voter() { Standing::InitialVoter } else { Standing::Member };
+    let registration = |endpoints| registration_as(standing, endpoints);
     let has_moved = || {
         metadata.image().broker(config.node_id).is_some_and(|me| me.endpoints.raft != config.advertise.raft)
     };
     let mut is_released = false;
     loop {
-        match propose_until_done(metadata, peers, registration(endpoints(config))).await {
+        let mut result = propose_until_done(metadata, peers, registration(endpoints(config))).await;
+        let relocation = registration_as(Standing::Relocated, endpoints(config));
+        if let Err(StartError::Refused(MetadataError::AddressTaken { owner, .. })) = result
+            && metadata.image().registered(node.id)
+            && metadata.image().check_level(&relocation).is_ok()
+            && is_vacated(owner, node, liveness).await
+        {
+            result = propose_until_done(metadata, peers, relocation).await;
+            if result.is_ok() {
+                info!(peer = owner, "registered the previous addresses of a node that is down");
+            }
+        }
+        match result {
             Err(StartError::Refused(taken @ MetadataError::AddressTaken { .. })) if has_moved() => {
                 let reason = format!("{taken}. If that node has moved too, start it at its new address");
-                if wait_reasons.record(config.node_id, &reason) {
+                if node.wait_reasons.record(config.node_id, &reason) {
                     warn!("waiting for another node to register its new address: {reason}");
                 }
                 if !is_released {
@@ -184,6 +203,16 @@ async fn register_endpoints(
             registered => return registered,
         }
     }
+}
+
+/// Whether `owner` is down, and this node responds at the Raft address that it advertises. A node with a wrong address in
+/// its configuration does not.
+async fn is_vacated(owner: BrokerId, node: &JoiningNode, liveness: &Liveness) -> bool {
+    liveness.wait_for_first_gossip(&[owner]).await;
+    let response =
+        hello::query(&node.dialer, &node.endpoints.raft.to_string(), node.as_initial_voter()).await;
+    response.is_ok_and(|found| (found.node_id, found.directory_id) == (node.id, node.directory_id))
+        && !liveness.is_alive(owner)
 }
 
 async fn propose_until_done(

@@ -46,9 +46,12 @@ impl MetadataImage {
         let id = broker.id;
         self.check_directory(id, broker.directory_id)?;
         self.check_knows_level(&broker)?;
-        let known = self.brokers.get(&id);
+        let is_relocated = standing == Standing::Relocated;
+        let known =
+            if is_relocated { Some(self.member(id, broker.directory_id)?) } else { self.brokers.get(&id) };
         if known.is_none_or(|known| known.endpoints != broker.endpoints) {
-            self.check_free(id, broker.endpoints.all())?;
+            let has_left = |other: &Broker| is_relocated && other.endpoints.raft == broker.endpoints.raft;
+            self.check_free_except(id, broker.endpoints.all(), has_left)?;
         }
         let mut replaced = None;
         broker.incarnation = match known {
@@ -91,14 +94,7 @@ impl MetadataImage {
         renewal: Renewal,
     ) -> Applied {
         self.check_directory(id, directory)?;
-        let mut broker = self.broker(id).ok_or_else(|| self.unknown_broker(id))?.clone();
-        if broker.directory_id != directory {
-            return Err(MetadataError::BrokerIdTaken {
-                id,
-                registered: broker.directory_id,
-                offered: directory,
-            });
-        }
+        let mut broker = self.member(id, directory)?.clone();
         let present = broker.metadata_replica().incarnation;
         if present != replaces {
             return Err(MetadataError::StaleRenewal { id, incarnation: present });
@@ -193,6 +189,19 @@ impl MetadataImage {
         Ok(allocated)
     }
 
+    /// Returns the broker, which must be registered with this data directory.
+    fn member(&self, id: BrokerId, directory: Uuid) -> Result<&Broker, MetadataError> {
+        let broker = self.broker(id).ok_or_else(|| self.unknown_broker(id))?;
+        if broker.directory_id != directory {
+            return Err(MetadataError::BrokerIdTaken {
+                id,
+                registered: broker.directory_id,
+                offered: directory,
+            });
+        }
+        Ok(broker)
+    }
+
     fn check_directory(&self, id: BrokerId, directory: Uuid) -> Result<(), MetadataError> {
         match self.retired.get(&directory) {
             None => Ok(()),
@@ -227,8 +236,20 @@ impl MetadataImage {
         id: BrokerId,
         addresses: impl IntoIterator<Item = &'a HostPort>,
     ) -> Result<(), MetadataError> {
+        self.check_free_except(id, addresses, |_| false)
+    }
+
+    /// Like [`Self::check_free`], but ignores the brokers that have left their addresses.
+    fn check_free_except<'a>(
+        &self,
+        id: BrokerId,
+        addresses: impl IntoIterator<Item = &'a HostPort>,
+        has_left: impl Fn(&Broker) -> bool,
+    ) -> Result<(), MetadataError> {
         for address in addresses {
-            if let Some(owner) = self.brokers.values().find(|b| b.id != id && b.is_at(address)) {
+            if let Some(owner) =
+                self.brokers.values().find(|b| b.id != id && b.is_at(address) && !has_left(b))
+            {
                 return Err(MetadataError::AddressTaken { id, address: address.clone(), owner: owner.id });
             }
         }

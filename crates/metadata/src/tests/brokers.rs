@@ -122,6 +122,42 @@ fn an_address_belongs_to_one_broker_whatever_it_is_used_for() {
 }
 
 #[test]
+fn a_relocated_member_takes_the_addresses_of_a_broker_whose_registration_stays() {
+    let mut image = cluster(3);
+    let relocation = at(1, "host2", Standing::Relocated);
+    assert_eq!(level::level_of(&relocation), SAFEGUARD_LEVEL);
+    image.apply(Command::RaiseLevel { level: SAFEGUARD_LEVEL }).unwrap();
+    let absent = image.broker(2).cloned();
+    // The second one is an ordinary restart.
+    for command in [relocation, at(1, "host2", Standing::InitialVoter)] {
+        assert_eq!(incarnation(&mut image, command), FIRST_INCARNATION);
+    }
+    assert_eq!(image.broker(1).unwrap().endpoints, own_endpoints(2));
+    assert_eq!(image.broker(2).cloned(), absent);
+    image.apply(at(2, "host1", Standing::InitialVoter)).expect("the swap is complete");
+}
+
+#[test]
+fn a_relocation_takes_no_other_addresses_and_admits_no_directory() {
+    let mut image = cluster(3);
+    image.apply(Command::RaiseLevel { level: SAFEGUARD_LEVEL }).unwrap();
+    image.apply(invite(4)).unwrap();
+    let before = image.clone();
+    for (raft_host, kafka_host) in [("new", "host2"), ("host2", "host3")] {
+        let mut command = at(1, raft_host, Standing::Relocated);
+        if let Command::RegisterBroker { endpoints, .. } = &mut command {
+            endpoints.kafka = HostPort::new(kafka_host, 9092);
+        }
+        assert_eq!(refusal(&mut image, command), "address_taken");
+    }
+    let other_directory = image.apply(register_as(1, 2, Standing::Relocated));
+    assert!(matches!(other_directory, Err(MetadataError::BrokerIdTaken { .. })));
+    let invited = image.apply(register_as(4, 1, Standing::Relocated));
+    assert!(matches!(invited, Err(MetadataError::UnknownBroker { .. })));
+    assert_eq!(image, before);
+}
+
+#[test]
 fn a_member_that_lost_its_disk_comes_back_as_another_raft_node() {
     let mut image = cluster(3);
     image.apply(create("a", 1, 1, 3)).unwrap();
