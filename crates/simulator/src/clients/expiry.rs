@@ -284,4 +284,20 @@ mod tests {
         };
         assert!(is_late(false, 0) && !is_late(true, 0) && is_late(true, 2 * CHECK_MS));
     }
+
+    #[test]
+    fn faults_excuse_a_late_record_until_the_recovery_and_never_an_early_loss() {
+        let now_ms = date_ms();
+        let is_accepted = |calm_since_ms, id| {
+            let (kept_until_ms, due) = (i64::MAX, Due::At(0));
+            let record = Record { kind: Kind::Compacted, offset: 0, kept_until_ms, due, is_gone: false };
+            let mut model = Model { records: [(1, record)].into(), calm_since_ms, ..Model::default() };
+            let reading = Reading { began_ms: now_ms, leader_epoch: 1, ids: [id].into(), end: 1 };
+            model.judge(Kind::Compacted, &reading).is_ok()
+        };
+        let recovered_ms = now_ms - RECOVERY_MS - CHECK_MS;
+        assert!(is_accepted(None, 1) && is_accepted(Some(recovered_ms), 1));
+        assert!(!is_accepted(Some(recovered_ms - 1), 1));
+        assert!(!is_accepted(None, 2));
+    }
 }

@@ -151,7 +151,8 @@ impl Run {
         let world = &mut self.world;
         self.workloads.iter_mut().try_for_each(|workload| workload.stop(world))?;
         // The clients of `records` also work during these rounds.
-        if self.topics.is_none() {
+        if self.topics.is_none() && world.scenario.liveness_rounds + world.scenario.health_rounds > 0 {
+            self.workloads.iter_mut().for_each(|workload| workload.expect_faults());
             world.check_liveness()?;
         }
         if world.scenario.beyond {

@@ -131,7 +131,7 @@ impl Outsiders {
                 (member, None)
             }
             Kind::Removed => {
-                let removed = cluster.machines.values().filter(|it| it.is_retired && it.has_sound_disk());
+                let removed = cluster.machines.values().filter(|it| has_retired_directory(it));
                 let removed = *removed.collect::<Vec<_>>().choose(&mut self.random)?;
                 (removed.id, Some(removed.disk()))
             }
@@ -167,6 +167,12 @@ impl Outsiders {
     }
 }
 
+/// Whether the machine still has the data directory that the cluster has retired. Faults also hit retired machines, and
+/// with an empty disk and the join secret, a removed node may join again.
+fn has_retired_directory(machine: &Machine) -> bool {
+    machine.is_retired && machine.has_sound_disk() && directory_of(&machine.disk(), machine.id).is_some()
+}
+
 /// An outdated node has the members' join secret, and a stray one has none.
 fn configuration(cluster: &Cluster, id: MachineId, kind: Kind) -> NodeConfig {
     let mut settings: Settings = cluster.settings.clone();
@@ -175,4 +181,41 @@ fn configuration(cluster: &Cluster, id: MachineId, kind: Kind) -> NodeConfig {
     let others = cluster.members().into_iter().filter(|member| *member != id);
     let seeds = others.map(|id| Seed { id, address: cluster.network.dns().address(id, RAFT_PORT) });
     cluster.configuration(&settings, id, Formation::Seeds(seeds.collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_cluster::identity::Identity;
+    use chronik_metadata::LEVELS;
+    use chronik_wal::disk::Disk;
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::network::Network;
+
+    #[test]
+    fn a_removed_node_that_has_lost_its_disk_is_no_outsider() {
+        let identity = Identity {
+            cluster_id: "cluster".into(),
+            node_id: 3,
+            incarnation: 1,
+            metadata_incarnation: None,
+            directory_id: Uuid::from_u128(3),
+            registered: true,
+            founders: Vec::new(),
+            founding_level: LEVELS.newest,
+            snapshot_mark: None,
+        };
+        let disk = MemoryDisk::default();
+        disk.create_dir(Path::new(DATA_DIR)).unwrap();
+        DataDir::new(Arc::new(disk.clone()), Path::new(DATA_DIR)).store(&identity).unwrap();
+        let config = Settings::default().configuration(3, Formation::Standalone, None, false);
+        let mut machine = Machine::new(3, config, Network::new(1), 1);
+        machine.insert_disk(disk);
+        assert!(!has_retired_directory(&machine));
+        machine.is_retired = true;
+        assert!(has_retired_directory(&machine));
+        machine.lose_disk();
+        assert!(!has_retired_directory(&machine));
+    }
 }

@@ -96,7 +96,7 @@ impl Expiry {
 impl Workload for Expiry {
     fn begin_round(&mut self, world: &mut World, round: Round) -> Result<(), String> {
         if round.has_faults {
-            self.model.lock().calm_since_ms = None;
+            self.expect_faults();
             return Ok(());
         }
         self.model.lock().calm_since_ms.get_or_insert_with(date_ms);
@@ -137,6 +137,11 @@ impl Workload for Expiry {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Suspends the upper bounds: a replica that was down has yet to catch up and to compact its log.
+    fn expect_faults(&mut self) {
+        self.model.lock().calm_since_ms = None;
     }
 
     fn finish(&mut self, world: &mut World) -> Result<(), String> {

@@ -30,6 +30,9 @@ pub trait Workload {
         Ok(())
     }
 
+    /// Called before the faults of the liveness and health rounds, which last until [`Self::finish`].
+    fn expect_faults(&mut self) {}
+
     /// Makes the final checks.
     fn finish(&mut self, _: &mut World) -> Result<(), String> {
         Ok(())
