@@ -135,13 +135,33 @@ def test_a_node_names_the_swap_that_it_waits_for():
         _, two, three = cluster.nodes
         two.kill()
         three.kill()
-        two.ports, three.ports = three.ports, two.ports
+        # Node 2 cannot verify that node 3 has left its Kafka address.
+        two.ports["kafka"], three.ports["kafka"] = three.ports["kafka"], two.ports["kafka"]
+        two.ports["raft"], three.ports["raft"] = free_ports(2)
         for node in (two, three):
             node.write_config(cluster.nodes)
         two.start()
         until(lambda: "If that node has moved too" in " ".join(two.ctl("health").stdout.split()), "health names the cause", 60)
         three.start()
         cluster.wait_settled()
+
+
+def test_a_node_loses_its_disk_during_a_swap_of_addresses(topic):
+    with clusters.Cluster(3, SecretNode) as cluster:
+        load, (one, two, three) = fill(cluster, topic), cluster.nodes
+        two.kill()
+        three.kill()
+        two.ports, three.ports = three.ports, two.ports
+        two.write_config(cluster.nodes)
+        cluster.wipe(three)
+        # The empty directory is admitted only once the other two replicas are in sync.
+        three.start()
+        until(lambda: "the data directory of node 3 is empty" in three.log_text(), "node 3 waits to join", 60)
+        cluster.start()
+        cluster.wait_settled()
+        assert_registered(cluster)
+        checker.verify(load)
+        assert "is-moving" not in json.dumps(one.admin("/admin/v1/nodes"))
 
 
 def test_a_copy_of_a_live_node_is_rejected(fresh_cluster, topic):
