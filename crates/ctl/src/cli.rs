@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use chronik_common::admin::command::{
     CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, LOCAL_COMMANDS, Output, Report, Session,
-    Suggestions, Terminal, deliver,
+    Suggestions, Terminal, deliver, supervise,
 };
 use chronik_config::Environment;
 use chronik_util::CommandLine;
@@ -222,7 +222,10 @@ async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commi
         report_conversions();
     }
     let result = match Cli::from_arg_matches(&matches) {
-        Ok(cli) => cli.execute(common, is_local(&matches), environment, &terminal, commit).await,
+        Ok(cli) => {
+            let command = cli.execute(common, is_local(&matches), environment, &terminal, commit);
+            supervise(&terminal, Box::pin(command)).await
+        }
         Err(error) => error.exit(),
     };
     if has_structured_errors && result.is_ok() {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use chronik_admin_types::v1::{LIST_NODES, NODE_DEBUG_BUNDLE};
 use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::process::signals;
 use chronik_util::screen::line;
 use clap::{Args, Subcommand};
 use flate2::Compression;
@@ -96,6 +97,7 @@ fn entry(name: &str, content: &impl Serialize) -> Result<Entry, CommandError> {
 /// Writes the archive. Only its owner can read it, because it shows how the cluster is built.
 fn pack(path: &Path, entries: &[Entry]) -> io::Result<()> {
     use std::os::unix::fs::OpenOptionsExt;
+    signals::defer();
     let file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
     let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::default()));
     for Entry { name, content } in entries {

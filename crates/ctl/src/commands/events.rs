@@ -1,9 +1,10 @@
 //! `events`: what happened in the cluster.
 
 use std::collections::HashSet;
+use std::pin::pin;
 
 use chronik_admin_types::v1::{Event, EventPage, LIST_EVENTS};
-use chronik_common::admin::command::{CommandError, INTERRUPTED, Output, Report};
+use chronik_common::admin::command::{CommandError, INTERRUPTED, Output, Report, stdout};
 use chronik_common::admin::{AdminClient, EventItem, StreamEvent};
 use chronik_util::screen::visible;
 use clap::Args;
@@ -85,7 +86,7 @@ impl EventsArgs {
             && self.object.as_ref().is_none_or(|part| event.concerns(part))
     }
 
-    /// Prints the journal, and then new events as they happen, until the user interrupts. While no node
+    /// Prints the journal, and then new events as they happen, until a signal or the end of the reader. While no node
     /// responds, this waits for one that does.
     async fn follow(
         &self,
@@ -102,25 +103,31 @@ impl EventsArgs {
             if call.common.output.is_for_people() {
                 call.address(&mut text);
             }
-            print(&text)
+            stdout::write(format!("{}\n", visible(&text)).as_bytes())
         };
         let EventPage { events, position, .. } = journal;
         let last = position.unwrap_or_else(|| FROM_THE_START.to_owned());
         for event in events.into_iter().filter(|event| shown.is_new(event)) {
-            print_event(&event)?;
+            if !print_event(&event)? {
+                return Ok(Report::empty(0));
+            }
         }
+        let mut closed = pin!(stdout::closed());
         let mut stream = client.events(Some(last));
         let mut lost = false;
         loop {
             let item = tokio::select! {
                 item = stream.next() => item,
                 () = &mut interrupted => return Ok(Report::empty(INTERRUPTED)),
+                () = &mut closed => return Ok(Report::empty(0)),
             };
             match item {
                 Some(StreamEvent::Item(EventItem::Event(event)))
                     if self.wants(period, &event) && shown.is_new(&event) =>
                 {
-                    print_event(&event)?;
+                    if !print_event(&event)? {
+                        return Ok(Report::empty(0));
+                    }
                 }
                 Some(StreamEvent::Item(EventItem::Resync)) => {
                     if !shown.0.is_empty() {
@@ -168,14 +175,6 @@ fn line(event: &Event, output: Output) -> Result<String, CommandError> {
 
 fn kind_of(event: &Event) -> String {
     event.subkind().map_or_else(|| word(event.kind), str::to_owned)
-}
-
-fn print(line: &str) -> Result<(), CommandError> {
-    use std::io::Write;
-    let mut out = std::io::stdout().lock();
-    writeln!(out, "{}", visible(line))
-        .and_then(|()| out.flush())
-        .map_err(|error| CommandError::Internal(error.to_string()))
 }
 
 const TABLE: [Column; 6] = [

@@ -1,8 +1,11 @@
 //! `health`: whether the cluster is healthy and, if not, why, where, and what to do.
 
+use std::pin::pin;
+
 use chronik_admin_types::v1::{Finding, FindingCode, HealthReport, Severity, Verdict};
 use chronik_common::admin::command::{CommandError, INTERRUPTED, Output, Report, TIMED_OUT, present};
 use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
+use chronik_common::process::streams::{READER_LEFT, reader_left};
 use chronik_util::input::seconds;
 use chronik_util::now_ms;
 use chronik_util::screen::{hanging, line};
@@ -55,6 +58,7 @@ impl HealthArgs {
         let console = call.session.console;
         let deadline = self.timeout.map(deadline_in);
         let mut interrupted = console.interrupted();
+        let mut closed = pin!(reader_left());
         let mut stream = client.watch();
         let mut last_reported = None;
         // The first error of an outage is reported, and then each new diagnosis of a starting node.
@@ -64,6 +68,8 @@ impl HealthArgs {
                 item = stream.next() => item,
                 () = until(deadline) => return Ok(Report::empty(TIMED_OUT)),
                 () = &mut interrupted => return Ok(Report::empty(INTERRUPTED)),
+                // With `--wait`, 0 would mean that the cluster is healthy.
+                () = &mut closed => return Ok(Report::empty(if self.wait { READER_LEFT } else { 0 })),
             };
             let health = match item {
                 Some(StreamEvent::Item(WatchItem::Snapshot(snapshot))) => Some(snapshot.health),

@@ -4,7 +4,7 @@ use chronik_admin_types::v1::{
     BACKUP_STATUS, BackupStatus, LIST_TOPICS, RESTORE, RestoreRequest, RestoreResult, StoppedRestore,
 };
 use chronik_common::admin::AdminClient;
-use chronik_common::admin::command::{CommandError, Console, Report};
+use chronik_common::admin::command::{CommandError, Console, INTERRUPTED, Report};
 use chronik_util::input::seconds;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::grouped;
@@ -140,6 +140,9 @@ async fn wait(
         Ok(progress(&status, &names, restored))
     };
     let interruption = follow(console, timeout, poll).await?;
+    if interruption == Some(INTERRUPTED) {
+        return Ok(interruption);
+    }
     let existing = retried(|| client.fetch(&LIST_TOPICS, [], &[])).await?.topics;
     for topic in restored.topics.iter_mut().filter(|topic| topic.obstacle.is_none()) {
         if !existing.iter().any(|it| it.topic == topic.topic) {

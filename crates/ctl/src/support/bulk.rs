@@ -8,6 +8,7 @@ use chronik_admin_types::ErrorCode::NoMatch;
 use chronik_admin_types::v1::{LIST_GROUPS, LIST_TOPICS};
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::process::signals;
 use chronik_util::screen::{hanging, line, width};
 use chronik_util::units::count;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -108,6 +109,7 @@ impl BulkChange<'_> {
                 // An undo knows only afterwards whether it has restored everything.
                 Ok(result) if matches!(self.objects, Objects::Changes(_)) => object.plan = result,
                 Ok(_) => {}
+                Err(AdminError::Interrupted) => break,
                 Err(error) => {
                     object.error = Some(error.to_string());
                     break;
@@ -162,7 +164,7 @@ impl BulkChange<'_> {
 
     fn report(&self, call: &Call<'_>, outcome: &Outcome, end: &str) -> Result<Report, CommandError> {
         let names = || {
-            if outcome.has_failed() {
+            if outcome.has_failed() || signals::received().is_some() {
                 call.note(&(render(call, outcome, width()) + end));
             }
             let listed = outcome.objects.iter().filter(|object| object.changed || self.change.dry_run);

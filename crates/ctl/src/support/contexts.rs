@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use chronik_common::admin::AdminUrl;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError};
+use chronik_common::process::signals;
 use chronik_config::Environment;
 use chronik_login::{Login, Provider};
 use chronik_tui::Colour;
@@ -139,6 +140,7 @@ impl File {
 }
 
 fn replace(path: &Path, text: &str) -> io::Result<()> {
+    signals::defer();
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder)?;
     }

@@ -9,14 +9,18 @@ mod terminal;
 
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{LIST_OPERATIONS, MEMBERS};
 use chronik_common::admin::command::{Report, Suggestions};
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::process::signals;
 use chronik_schema::Decoder;
+use chronik_util::now_ms;
 use tokio::sync::mpsc;
+use tokio::time::MissedTickBehavior;
 
 use crate::act::query;
 use crate::draw::Theme;
@@ -77,7 +81,7 @@ pub enum TopError {
         /// What is wrong with the file.
         reason: String,
     },
-    /// No node gave a snapshot, or the nodes reject the key.
+    /// No node gave a snapshot, the nodes reject the key, or a signal has arrived.
     #[error("{0}")]
     Admin(#[source] AdminError),
     /// No node gave a snapshot in time.
@@ -133,17 +137,30 @@ async fn interactive(
     let mut reader =
         client.clone().map(|client| records::Reader::new(client, options.decoder.clone(), sender.clone()));
     let mut recorder = Recorder::open(options.record.as_deref(), options.record_limit)?;
-    let mut terminal = terminal::Screen::open(options.mouse).map_err(TopError::Terminal)?;
-    let keys = terminal::start(sender.clone(), if client.is_some() { SECOND } else { FRAME });
+    let mut interrupted = pin!(signals::interrupted());
+    let mut terminal = terminal::Screen::open(options.mouse, sender.clone()).map_err(TopError::Terminal)?;
+    let mut clock = tokio::time::interval(if client.is_some() { SECOND } else { FRAME });
+    // A computer that slept must not make up for the ticks that it missed.
+    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut dirty = true;
-    let ended = loop {
+    loop {
+        dirty |= terminal.resume().map_err(TopError::Terminal)?;
         if dirty && receiver.is_empty() {
             if let Err(error) = terminal.draw(&state, options.theme) {
                 break Err(TopError::Terminal(error));
             }
             dirty = false;
         }
-        let Some(event) = receiver.recv().await else { break Ok(()) };
+        let event = tokio::select! {
+            biased;
+            () = &mut interrupted => break Err(TopError::Admin(AdminError::Interrupted)),
+            request = terminal.job_request() => {
+                terminal.handle(request).await.map_err(TopError::Terminal)?;
+                continue;
+            }
+            _ = clock.tick() => Event::Tick(now_ms()),
+            Some(event) = receiver.recv() => event,
+        };
         if let Event::Rejected(error) = event {
             break Err(TopError::Admin(error));
         }
@@ -169,9 +186,7 @@ async fn interactive(
                 (_, None, _) => {}
             }
         }
-    };
-    keys.abort();
-    ended
+    }
 }
 
 /// Renders one snapshot as text.

@@ -1,24 +1,34 @@
-//! The terminal. It is restored on every way out, with the title that it had.
+//! The terminal. It is restored on every way out and before Ctrl-Z stops the process, with the title that it had.
+//!
+//! Must never: read or change the terminal from the background.
 
 use std::io::{self, Write};
 use std::mem::ManuallyDrop;
 use std::panic;
-use std::time::Duration;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 
-use chronik_util::now_ms;
+use chronik_common::process::job::{JobControl, JobSignal, is_in_foreground};
+use chronik_common::process::signals;
 use crossterm::clipboard::CopyToClipboard;
+use crossterm::cursor::Show;
 use crossterm::event::{
     DisableMouseCapture, EnableMouseCapture, Event as Input, EventStream, KeyCode, KeyEvent, KeyEventKind,
     KeyModifiers, MouseButton, MouseEventKind,
 };
-use crossterm::terminal::{BeginSynchronizedUpdate, EndSynchronizedUpdate, SetTitle};
+use crossterm::terminal::{
+    BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen, SetTitle,
+    disable_raw_mode, enable_raw_mode,
+};
 use crossterm::{execute, queue};
 use futures::StreamExt;
-use ratatui::DefaultTerminal;
-use tokio::signal::unix::{SignalKind, signal};
+use ratatui::backend::CrosstermBackend;
+use ratatui::layout::Rect;
+use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
+use tokio::sync::Notify;
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
-use tokio::time::MissedTickBehavior;
 
 use crate::draw::Theme;
 use crate::event::{Event, Key};
@@ -30,41 +40,138 @@ use crate::state::State;
 /// title alone.
 const KEEP_TITLE: &str = "\x1b[22;2t";
 const GIVE_TITLE_BACK: &str = "\x1b[23;2t";
+/// The columns and rows of a terminal that reports none, as a serial console does.
+const DEFAULT_SIZE: (u16, u16) = (80, 24);
+
+/// Whether the terminal is in the dashboard's modes. A panic or a signal may restore it from another thread.
+static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+
+/// A request of job control.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum JobRequest {
+    /// Ctrl-Z, which is only a key in raw mode.
+    Key,
+    Signal(JobSignal),
+}
 
 /// The terminal while the dashboard uses it.
 pub(super) struct Screen {
     /// Never dropped: if the terminal has hung up, its destructor tries to write an error there, which ends the process
     /// halfway.
     terminal: ManuallyDrop<DefaultTerminal>,
+    /// The area of the last frame; `None` if the terminal no longer shows that frame.
+    area: Option<Rect>,
     /// The title that the window has now.
     title: String,
+    mouse: bool,
+    events: Sender<Event>,
+    /// The task that reads the terminal.
+    input: Option<JoinHandle<()>>,
+    ctrl_z: Arc<Notify>,
+    job: JobControl,
 }
 
 impl Screen {
-    /// Takes over the terminal and, if wanted, the mouse, with which text can then not be selected. A panic restores
-    /// the terminal first.
-    pub(super) fn open(mouse: bool) -> io::Result<Self> {
-        let terminal = ManuallyDrop::new(ratatui::try_init()?);
-        // The hook that ratatui sets panics itself if the terminal has hung up, which ends the process halfway.
+    /// Takes over the terminal and, if wanted, the mouse, with which text can then not be selected. Keys and sizes go to
+    /// `events`.
+    pub(super) fn open(mouse: bool, events: Sender<Event>) -> io::Result<Self> {
         panic::set_hook(Box::new(|panic| {
-            let _ = restore();
+            restore();
             let _ = writeln!(io::stderr(), "{panic}");
         }));
-        write!(io::stdout(), "{KEEP_TITLE}")?;
-        if mouse {
-            execute!(io::stdout(), EnableMouseCapture)?;
+        signals::before_forced_exit(restore);
+        // Any other viewport would follow the size that the terminal reports, even if that is 0.
+        let options = TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) };
+        let terminal = DefaultTerminal::with_options(CrosstermBackend::new(io::stdout()), options)?;
+        let mut screen = Self {
+            terminal: ManuallyDrop::new(terminal),
+            area: None,
+            title: String::new(),
+            mouse,
+            events,
+            input: None,
+            ctrl_z: Arc::default(),
+            job: JobControl::take()?,
+        };
+        screen.take()?;
+        Ok(screen)
+    }
+
+    fn take(&mut self) -> io::Result<()> {
+        let mut out = io::stdout().lock();
+        IS_TAKEN.store(true, SeqCst);
+        enable_raw_mode()?;
+        write!(out, "{KEEP_TITLE}")?;
+        execute!(out, EnterAlternateScreen)?;
+        if self.mouse {
+            execute!(out, EnableMouseCapture)?;
         }
-        Ok(Self { terminal, title: String::new() })
+        (self.area, self.title) = (None, String::new());
+        let input = tokio::spawn(read_input(self.events.clone(), self.ctrl_z.clone()));
+        if let Some(earlier) = self.input.replace(input) {
+            earlier.abort();
+        }
+        Ok(())
+    }
+
+    /// Takes the terminal again after a stop, once the job is in the foreground. Returns whether a frame is missing.
+    pub(super) fn resume(&mut self) -> io::Result<bool> {
+        if !IS_TAKEN.load(SeqCst) && signals::received().is_none() && is_in_foreground() {
+            self.take()?;
+        }
+        Ok(self.area.is_none())
+    }
+
+    /// Waits for a request of job control. It is safe to cancel.
+    pub(super) async fn job_request(&mut self) -> JobRequest {
+        tokio::select! {
+            () = self.ctrl_z.notified() => JobRequest::Key,
+            signal = self.job.next() => JobRequest::Signal(signal),
+        }
+    }
+
+    /// Stops the process until it is continued, or repairs the screen after a stop that could not be caught.
+    pub(super) async fn handle(&mut self, request: JobRequest) -> io::Result<()> {
+        let stop = match request {
+            JobRequest::Key => JobControl::stop_job,
+            JobRequest::Signal(JobSignal::Stop) => JobControl::stop,
+            JobRequest::Signal(JobSignal::Continue) => {
+                if IS_TAKEN.load(SeqCst) && is_in_foreground() {
+                    self.area = None;
+                    // The library sets the mode only if it considers it unset.
+                    disable_raw_mode()?;
+                    enable_raw_mode()?;
+                }
+                return Ok(());
+            }
+        };
+        if let Some(input) = self.input.take() {
+            input.abort();
+            // The error only confirms that the task has ended.
+            let _ = input.await;
+        }
+        restore();
+        stop(&self.job);
+        Ok(())
     }
 
     /// Draws a frame. The terminal shows it all at once, so that nothing tears over a slow line.
     pub(super) fn draw(&mut self, state: &State, theme: Theme) -> io::Result<()> {
-        let mut out = io::stdout();
+        // The lock keeps another thread from restoring the terminal in the middle of a frame.
+        let mut out = io::stdout().lock();
+        if !IS_TAKEN.load(SeqCst) {
+            return Ok(());
+        }
         queue!(out, BeginSynchronizedUpdate)?;
         let title = head::window_title(state);
         if title != self.title {
             queue!(out, SetTitle(&title))?;
             self.title = title;
+        }
+        let (columns, rows) = size();
+        let area = Rect::new(0, 0, columns, rows);
+        if self.area.replace(area) != Some(area) {
+            self.terminal.resize(area)?;
         }
         self.terminal.draw(|frame| screen::draw(state, theme, frame))?;
         execute!(out, EndSynchronizedUpdate)
@@ -77,55 +184,60 @@ impl Screen {
     }
 }
 
-fn restore() -> io::Result<()> {
-    write!(io::stdout(), "{GIVE_TITLE_BACK}")?;
-    // This does nothing if the mouse was not taken over.
-    execute!(io::stdout(), DisableMouseCapture)?;
-    ratatui::try_restore()
+/// Restores the terminal, unless that has been done. The steps fail only if the terminal is gone.
+fn restore() {
+    if IS_TAKEN.swap(false, SeqCst) {
+        // This comes first, because it works even if the terminal takes no more output.
+        let _ = disable_raw_mode();
+        let mut out = io::stdout().lock();
+        let _ = write!(out, "{GIVE_TITLE_BACK}");
+        let _ = execute!(out, EndSynchronizedUpdate, DisableMouseCapture, LeaveAlternateScreen, Show);
+    }
 }
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        // Both fail only if the terminal is gone.
-        let _ = self.terminal.show_cursor();
-        let _ = restore();
+        if let Some(input) = &self.input {
+            input.abort();
+        }
+        restore();
     }
 }
 
-/// Passes on keys, sizes, signals and, every `tick`, the time, until aborted.
-pub(super) fn start(sender: Sender<Event>, tick: Duration) -> JoinHandle<()> {
-    tokio::spawn(async move {
-        if let Ok((columns, rows)) = crossterm::terminal::size() {
-            let _ = sender.send(Event::Resize(columns, rows)).await;
-        }
-        let mut input = EventStream::new();
-        let mut clock = tokio::time::interval(tick);
-        // A computer that slept must not make up for the ticks that it missed.
-        clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (Ok(mut terminated), Ok(mut hung_up)) =
-            (signal(SignalKind::terminate()), signal(SignalKind::hangup()))
-        else {
-            let _ = sender.send(Event::Key(Key::Interrupt)).await;
+fn size() -> (u16, u16) {
+    or_default_size(crossterm::terminal::size().unwrap_or_default())
+}
+
+fn or_default_size((columns, rows): (u16, u16)) -> (u16, u16) {
+    (if columns == 0 { DEFAULT_SIZE.0 } else { columns }, if rows == 0 { DEFAULT_SIZE.1 } else { rows })
+}
+
+/// Passes on the size, and then keys and new sizes, until aborted.
+async fn read_input(events: Sender<Event>, ctrl_z: Arc<Notify>) {
+    let (columns, rows) = size();
+    let (mut event, mut input) = (Some(Event::Resize(columns, rows)), EventStream::new());
+    loop {
+        if let Some(event) = event
+            && events.send(event).await.is_err()
+        {
             return;
-        };
-        loop {
-            let event = tokio::select! {
-                read = input.next() => match read {
-                    Some(Ok(input)) => translate(&input),
-                    // Without a keyboard the user could not quit.
-                    Some(Err(_)) | None => Some(Event::Key(Key::Interrupt)),
-                },
-                _ = clock.tick() => Some(Event::Tick(now_ms())),
-                _ = terminated.recv() => Some(Event::Key(Key::Interrupt)),
-                _ = hung_up.recv() => Some(Event::Key(Key::Interrupt)),
-            };
-            if let Some(event) = event
-                && sender.send(event).await.is_err()
-            {
-                return;
-            }
         }
-    })
+        event = match input.next().await {
+            Some(Ok(Input::Key(key))) if is_ctrl_z(key) => {
+                ctrl_z.notify_one();
+                None
+            }
+            Some(Ok(input)) => translate(&input),
+            // Without a keyboard the user could not quit.
+            Some(Err(_)) | None => Some(Event::Key(Key::Interrupt)),
+        };
+    }
+}
+
+fn is_ctrl_z(key: KeyEvent) -> bool {
+    key.code == KeyCode::Char('z')
+        && key.modifiers.contains(KeyModifiers::CONTROL)
+        && key.kind != KeyEventKind::Release
 }
 
 fn translate(input: &Input) -> Option<Event> {
@@ -137,7 +249,10 @@ fn translate(input: &Input) -> Option<Event> {
             MouseEventKind::ScrollUp => Some(Event::Key(Key::Up)),
             _ => None,
         },
-        Input::Resize(columns, rows) => Some(Event::Resize(*columns, *rows)),
+        Input::Resize(columns, rows) => {
+            let (columns, rows) = or_default_size((*columns, *rows));
+            Some(Event::Resize(columns, rows))
+        }
         _ => None,
     }
 }

@@ -44,6 +44,8 @@ pub(super) struct Target {
     pub timeout: Duration,
     /// Whether this change may be repeated after an error of a load balancer.
     pub is_idempotent: bool,
+    /// The action and the objects of a change, as the audit log names them; `None` for a read.
+    pub change: Option<String>,
 }
 
 impl Target {
@@ -61,7 +63,8 @@ impl Target {
         };
         let timeout = if endpoint.is_slow { SLOW_TIMEOUT } else { REQUEST_TIMEOUT };
         let is_idempotent = endpoint.method == HttpMethod::Post && IDEMPOTENT_PATHS.contains(&endpoint.path);
-        Self { method, path: with_query(&path(endpoint, names), query), timeout, is_idempotent }
+        let change = endpoint.action.map(|action| [&[action.name][..], &names[..]].concat().join(" "));
+        Self { method, path: with_query(&path(endpoint, names), query), timeout, is_idempotent, change }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The errors of the admin client.
 
 use super::credential::{NO_TOKEN, TOKEN_REJECTED};
+use crate::process::signals::INTERRUPTED;
 use chronik_admin_types::ErrorCode::{AclDenied, NotFound, Starting, UnboundKeyRequired};
 use chronik_admin_types::Problem;
 
@@ -56,6 +57,9 @@ pub enum AdminError {
         /// The error of the next node that was asked, if there was one.
         retry: Option<Box<AdminError>>,
     },
+    /// The change was not sent, because a signal has interrupted the command.
+    #[error("the command was interrupted")]
+    Interrupted,
 }
 
 /// Parts of the messages of rustls and hyper, each with what it means and what to do. The first match applies.
@@ -159,6 +163,7 @@ impl AdminError {
             Self::Refused { .. } if self.is_starting() => 3,
             Self::Unauthorized { .. } => 4,
             Self::Refused { .. } | Self::InvalidResponse { .. } | Self::ResponseLost { .. } => 1,
+            Self::Interrupted => INTERRUPTED,
         }
     }
 
@@ -167,7 +172,10 @@ impl AdminError {
         match self {
             Self::Unreachable(_) => true,
             Self::Refused { problem, .. } => problem.status >= 500,
-            Self::Unauthorized { .. } | Self::InvalidResponse { .. } | Self::ResponseLost { .. } => false,
+            Self::Unauthorized { .. }
+            | Self::InvalidResponse { .. }
+            | Self::ResponseLost { .. }
+            | Self::Interrupted => false,
         }
     }
 }

@@ -1,6 +1,8 @@
 //! One request to one node, and its outcome. Which node to ask next is decided elsewhere.
 
 use std::pin::Pin;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::ProxyLimit;
@@ -11,10 +13,13 @@ use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
 use super::error::{AdminError, Attempt};
-use super::transport::failure;
+use super::transport::{failure, with_proxy};
+use crate::process::{job, signals};
 
 /// How long a node may take for a whole response.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The cause of a request that a node has not responded to in time.
+pub(super) const TIMED_OUT: &str = "the request timed out";
 /// The largest response that is read, in bytes.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
@@ -60,14 +65,31 @@ struct Loss {
 /// here, and not once for each type of response.
 fn transfer(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred> + Send>> {
     Box::pin(async {
-        let response = request.send().await.map_err(|error| {
-            let sent = !(error.is_connect() || error.is_builder());
-            Loss { sent, cause: failure(&error) }
-        })?;
-        let status = response.status();
-        let headers = response.headers().clone();
-        let body = read(response).await.map_err(|cause| Loss { sent: true, cause })?;
-        Ok((status, headers, body))
+        let loss = |error: reqwest::Error| Loss {
+            sent: !(error.is_connect() || error.is_builder()),
+            cause: failure(&error),
+        };
+        let (client, request) = request.build_split();
+        let mut request = request.map_err(loss)?;
+        // The timer of the HTTP client would also count the time between Ctrl-Z and `fg`.
+        let limit = request.timeout_mut().take().unwrap_or(REQUEST_TIMEOUT);
+        let (url, is_begun) = (request.url().clone(), AtomicBool::new(false));
+        let exchange = async {
+            is_begun.store(true, Relaxed);
+            let response = client.execute(request).await.map_err(loss)?;
+            let (status, headers) = (response.status(), response.headers().clone());
+            let body = read(response).await.map_err(|cause| Loss { sent: true, cause })?;
+            Ok((status, headers, body))
+        };
+        tokio::select! {
+            biased;
+            () = signals::overdue() => {
+                Err(Loss { sent: is_begun.load(Relaxed), cause: AdminError::Interrupted.to_string() })
+            }
+            transferred = job::timeout(limit, exchange) => {
+                transferred.unwrap_or_else(|| Err(Loss { sent: true, cause: with_proxy(TIMED_OUT.into(), Some(&url)) }))
+            }
+        }
     })
 }
 

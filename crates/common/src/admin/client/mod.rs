@@ -5,8 +5,9 @@
 //! target of a redirect, is untrusted. If only another node has the data, the contacted node fetches it.
 //!
 //! It must never apply a change twice. A read may be retried on the next node for any reason; a change only
-//! under the rules of [`AdminClient::change`].
+//! under the rules of [`AdminClient::submit`].
 
+mod changes;
 mod credential;
 mod dry_run;
 mod endpoint;
@@ -32,12 +33,14 @@ use reqwest::RequestBuilder;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::changes::Change;
 use self::credential::NO_TOKEN;
 use self::endpoint::Target;
 use self::exchange::{REQUEST_TIMEOUT, Reply, exchange};
 use self::rounds::Rounds;
 use self::transport::Transport;
 
+pub(super) use changes::Changes;
 pub(super) use credential::{Credential, Token};
 pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
@@ -144,6 +147,21 @@ impl AdminClient {
         }
     }
 
+    /// Sends a change or its dry run. A change is recorded in [`Changes`].
+    async fn change<B: Serialize + Sync, T: DeserializeOwned>(
+        &self,
+        target: &Target,
+        body: &B,
+    ) -> Result<T, AdminError> {
+        let is_dry_run = || serde_json::to_value(body).is_ok_and(|body| body["dry_run"] == true);
+        let change = target.change.clone().filter(|_| !is_dry_run()).map(Change::begin).transpose()?;
+        let result = self.submit(target, body).await;
+        if let Some(change) = change {
+            change.end(result.as_ref().err());
+        }
+        result
+    }
+
     /// Sends a change to one node after the other. The next node is tried if this one cannot have made the
     /// change: the connection failed, or the node says that it did nothing.
     ///
@@ -154,9 +172,9 @@ impl AdminClient {
     ///
     /// The error of a load balancer leaves the outcome unknown too. Only a change that is known to be idempotent
     /// is then repeated, for several [`Rounds`].
-    async fn change<B: Serialize + Sync, T: DeserializeOwned>(
+    async fn submit<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
-        Target { method, path, timeout, is_idempotent }: &Target,
+        Target { method, path, timeout, is_idempotent, .. }: &Target,
         body: &B,
     ) -> Result<T, AdminError> {
         let request =
@@ -220,7 +238,7 @@ impl AdminClient {
                 Ok(secret) => secret,
                 Err(problem) => return Reply::Problem { url: name, problem },
             };
-            let request = sent.add_to(request(&self.transport.clients(url).requests, route.clone()));
+            let request = sent.add_to(request(self.transport.client(url), route.clone()));
             let (mut problem, headers) = match exchange(name.clone(), request).await {
                 (Reply::Problem { problem, .. }, headers) => (problem, headers),
                 other => break other,

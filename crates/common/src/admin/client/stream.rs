@@ -9,12 +9,13 @@ use std::time::Duration;
 use chronik_admin_types::v1::{Delta, Endpoint, Event, EventStream, Past, STREAM_EVENTS, Snapshot, WATCH};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::credential::Secret;
-use super::exchange::open;
+use super::exchange::{TIMED_OUT, open};
 use super::sse::{Decoder, Frame, LARGEST_EVENT};
 use super::{AdminClient, AdminError, AdminUrl, Attempt, refusal};
+use crate::process::job::timeout;
 
 /// How many items may wait for the reader.
 const QUEUE: usize = 16;
@@ -154,9 +155,9 @@ impl<T: Understand> Stream<T> {
         let mut served = false;
         loop {
             let chunk = match timeout(SILENCE, response.chunk()).await {
-                Ok(Ok(Some(chunk))) => chunk,
+                Some(Ok(Some(chunk))) => chunk,
                 // The node has ended the stream because its token has expired. The reader need not know.
-                Ok(Ok(None)) if self.has_successor(&name, &secret).await => {
+                Some(Ok(None)) if self.has_successor(&name, &secret).await => {
                     (response, secret) = match self.open(url, &name).await {
                         Ok(opened) => opened,
                         Err(error) => return Ok((served, error)),
@@ -164,9 +165,9 @@ impl<T: Understand> Stream<T> {
                     decoder = Decoder::new(LARGEST_EVENT);
                     continue;
                 }
-                Ok(Ok(None)) => return Ok((served, lost("the node closed the stream".into()))),
-                Ok(Err(error)) => return Ok((served, lost(chronik_http::describe(&error)))),
-                Err(_) => return Ok((served, lost(format!("no data received for {} s", SILENCE.as_secs())))),
+                Some(Ok(None)) => return Ok((served, lost("the node closed the stream".into()))),
+                Some(Err(error)) => return Ok((served, lost(chronik_http::describe(&error)))),
+                None => return Ok((served, lost(format!("no data received for {} s", SILENCE.as_secs())))),
             };
             let frames = match decoder.push(&chunk) {
                 Ok(frames) => frames,
@@ -222,14 +223,14 @@ impl<T: Understand> Stream<T> {
         let unreachable =
             |cause: String| AdminError::Unreachable(vec![Attempt { url: name.to_owned(), cause }]);
         let route = url.route(self.route).map_err(unreachable)?;
-        let mut request = self.client.transport.clients(url).streams.get(route);
+        let mut request = self.client.transport.client(url).get(route);
         request = secret.add_to(request.header("accept", "text/event-stream"));
         if let Some(id) = &self.last_id {
             request = request.header("last-event-id", id);
         }
         timeout(SILENCE, open(name.to_owned(), request))
             .await
-            .unwrap_or_else(|_| Err(unreachable("the request timed out".into())))
+            .unwrap_or_else(|| Err(unreachable(TIMED_OUT.into())))
     }
 
     async fn emit(&self, event: StreamEvent<T>) -> Result<(), Unread> {

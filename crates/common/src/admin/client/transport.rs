@@ -11,52 +11,41 @@ use reqwest::{Client, Url};
 use rustls::ClientConfig;
 
 use super::AdminUrl;
-use super::exchange::REQUEST_TIMEOUT;
 
 /// How long a node may take to accept the connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The clients that ignore the proxy, and those that use it.
+/// The client that ignores the proxy, and the one that uses it. Neither limits the duration of a response.
 #[derive(Debug, Clone)]
 pub(super) struct Transport {
-    direct: Clients,
-    proxied: Clients,
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct Clients {
-    pub requests: Client,
-    /// Sets no limit to the duration of a response.
-    pub streams: Client,
+    direct: Client,
+    proxied: Client,
 }
 
 impl Transport {
     /// Builds only the clients that these addresses need, because each may load the system's CAs.
     pub(super) fn new(urls: &[AdminUrl], tls: &ClientConfig) -> reqwest::Result<Self> {
+        let build = |route| chronik_http::client(tls.clone(), route).connect_timeout(CONNECT_TIMEOUT).build();
         let has_direct = urls.iter().any(AdminUrl::is_direct);
-        let direct = Clients::new(tls, if has_direct { Route::Direct } else { Route::Proxied })?;
+        let direct = build(if has_direct { Route::Direct } else { Route::Proxied })?;
         let is_mixed = has_direct && !urls.iter().all(AdminUrl::is_direct);
-        let proxied = if is_mixed { Clients::new(tls, Route::Proxied)? } else { direct.clone() };
+        let proxied = if is_mixed { build(Route::Proxied)? } else { direct.clone() };
         Ok(Self { direct, proxied })
     }
 
-    /// Returns the clients for one of the addresses that [`Self::new`] was given.
-    pub(super) fn clients(&self, url: &AdminUrl) -> &Clients {
+    /// Returns the client for one of the addresses that [`Self::new`] was given.
+    pub(super) fn client(&self, url: &AdminUrl) -> &Client {
         if url.is_direct() { &self.direct } else { &self.proxied }
-    }
-}
-
-impl Clients {
-    fn new(tls: &ClientConfig, route: Route) -> reqwest::Result<Self> {
-        let builder = || chronik_http::client(tls.clone(), route).connect_timeout(CONNECT_TIMEOUT);
-        Ok(Self { requests: builder().timeout(REQUEST_TIMEOUT).build()?, streams: builder().build()? })
     }
 }
 
 /// Returns the cause of a request without a response, and the part that a proxy may have in it.
 pub(super) fn failure(error: &reqwest::Error) -> String {
-    let note = error.url().and_then(|url| proxy_note(url, &Matcher::from_system()));
-    chronik_http::describe(error) + &note.unwrap_or_default()
+    with_proxy(chronik_http::describe(error), error.url())
+}
+
+pub(super) fn with_proxy(cause: String, url: Option<&Url>) -> String {
+    cause + &url.and_then(|url| proxy_note(url, &Matcher::from_system())).unwrap_or_default()
 }
 
 /// Names the proxy that was used or bypassed for another host, without the proxy's own credentials.

@@ -2,7 +2,7 @@
 //! output, and nothing else does.
 
 use std::future::Future;
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::pin::Pin;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,6 +10,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use chronik_util::screen::{visible, visible_lines};
 
 use super::{Output, Suggestions};
+use crate::process::signals;
+use crate::process::streams::{self, Stream};
 
 /// How many columns a progress line may take: one less than the narrowest terminal in use, because a line that wraps
 /// cannot be rewritten.
@@ -27,13 +29,13 @@ pub trait Console: Send + Sync {
     fn note(&self, line: &str);
     /// Prompts the user, and waits for a line of input.
     ///
-    /// # Errors If the input is closed.
+    /// # Errors If the input is closed, or a signal arrives.
     fn prompt(&self, question: &str) -> io::Result<String>;
-    /// Resolves when the user interrupts the command, as with Ctrl-C.
+    /// Resolves at SIGINT, SIGTERM or SIGHUP. The caller must then end the command; see [`signals::interrupted`].
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 }
 
-/// Standard error, standard input, and Ctrl-C.
+/// Standard error, standard input, and the signals.
 #[derive(Debug)]
 pub struct Terminal {
     attended: bool,
@@ -85,8 +87,7 @@ impl Terminal {
 
 /// Writes to standard error. If its reader is gone, the text is lost, and the command goes on.
 fn write(text: std::fmt::Arguments<'_>) {
-    let mut stderr = io::stderr().lock();
-    let _ = stderr.write_fmt(text).and_then(|()| stderr.flush());
+    let _ = Stream::Error.write(text.to_string().as_bytes());
 }
 
 impl Console for Terminal {
@@ -116,18 +117,10 @@ impl Console for Terminal {
 
     fn prompt(&self, question: &str) -> io::Result<String> {
         self.clear();
-        write(format_args!("{}", visible_lines(question)));
-        let mut line = String::new();
-        io::stdin().lock().read_line(&mut line)?;
-        Ok(line)
+        streams::prompt(&visible_lines(question))
     }
 
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
-        Box::pin(async {
-            if tokio::signal::ctrl_c().await.is_err() {
-                // Without a handler Ctrl-C ends the process by itself.
-                std::future::pending::<()>().await;
-            }
-        })
+        Box::pin(signals::interrupted())
     }
 }

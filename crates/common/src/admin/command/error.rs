@@ -90,6 +90,7 @@ impl CommandError {
             Self::Admin(AdminError::Unreachable(_)) => own(ErrorCode::Unreachable),
             Self::Admin(AdminError::InvalidResponse { .. }) => own(ErrorCode::BadAnswer),
             Self::Admin(AdminError::ResponseLost { .. }) => own(ErrorCode::AnswerLost),
+            Self::Admin(AdminError::Interrupted) => own(super::interruption::CODE.into()),
             Self::Config(_) => own(ErrorCode::BadConfiguration),
             Self::Usage(_) => own(ErrorCode::Usage),
             Self::NoKey(_) => own(ErrorCode::NoKey),

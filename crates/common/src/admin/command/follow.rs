@@ -13,6 +13,7 @@ use super::wait::{Waited, wait};
 use super::{CommandError, CommonArgs, Output, Report, Session, present};
 use crate::admin::client::AdminClient;
 use crate::admin::render::{render_operation, render_plan};
+use crate::process::signals::INTERRUPTED;
 
 /// The exit code of an operation that failed or was cancelled.
 const NOT_DONE: u8 = 1;
@@ -20,8 +21,6 @@ const NOT_DONE: u8 = 1;
 const IN_THE_WAY: u8 = 10;
 /// The exit code of a wait that took too long, while the operation goes on.
 pub const TIMED_OUT: u8 = 11;
-/// The exit code of a command that was interrupted. An operation that it has started goes on.
-pub const INTERRUPTED: u8 = 130;
 
 /// The arguments of commands that start an operation.
 #[derive(Debug, Clone, Default, Args)]

@@ -10,31 +10,36 @@ mod console;
 mod destructive;
 mod error;
 mod follow;
+mod interruption;
 mod operation;
 mod present;
 mod rebalance;
 mod remove_node;
 mod status;
+pub mod stdout;
 mod suggestions;
 mod wait;
 mod yaml;
 
-use std::io::{self, Write};
 use std::pin::Pin;
 use std::process::ExitCode;
 
-use crate::admin::client::AdminClient;
+use crate::admin::client::{AdminClient, AdminError};
+use crate::process::signals;
+use crate::process::streams::Stream;
 use chronik_config::{Environment, NODE_IDS};
 use chronik_util::CommandLine;
 use clap::Subcommand;
 use clap::builder::RangedI64ValueParser;
 
+pub use crate::process::signals::INTERRUPTED;
 pub use add_node::AddNodeArgs;
 pub use connection::{CommonArgs, Output, require_settings};
 pub use console::{Console, Terminal};
 pub use destructive::{agree, cluster_line, needs_yes, start_moves};
 pub use error::CommandError;
-pub use follow::{FollowArgs, INTERRUPTED, TIMED_OUT, conclude};
+pub use follow::{FollowArgs, TIMED_OUT, conclude};
+pub use interruption::supervise;
 pub use operation::{CancelArgs, ListArgs, OperationCommand, ShowArgs, WatchArgs};
 pub use present::present;
 pub use rebalance::RebalanceArgs;
@@ -53,7 +58,8 @@ Exit codes:
     4  the admin API key is missing or wrong
    10  the cluster responded but is not healthy; a dry run found a blocker
    11  --timeout expired; the operation continues
-  130  interrupted; the operation continues"
+  130  interrupted by Ctrl-C (143: SIGTERM, 129: SIGHUP); the operation continues
+  141  the reader of the output left before the wait had ended"
     };
 }
 
@@ -196,13 +202,15 @@ impl ClusterCommand {
         let output = self.common().output;
         let trailing = self.common().as_typed();
         terminal.address(Suggestions { trailing, ..Suggestions::default() }, output, false);
-        let result = self.execute(&Session { program, environment, console: &terminal }).await;
+        let session = Session { program, environment, console: &terminal };
+        let result = supervise(&terminal, self.execute(&session)).await;
         deliver(program, result, output, &terminal)
     }
 }
 
 /// Prints the outcome of a command, and returns the exit code of the process. Data goes to standard output; an error
-/// goes to standard error, in the format that was asked for. See also [`Terminal::address`].
+/// goes to standard error, in the format that was asked for. See also [`Terminal::address`]. After a
+/// signal, this ends the process.
 pub fn deliver(
     program: &str,
     result: Result<Report, CommandError>,
@@ -211,25 +219,30 @@ pub fn deliver(
 ) -> ExitCode {
     terminal.clear();
     let name = program.split(' ').next().unwrap_or(program);
-    match result {
+    let exit_code = match result {
         Ok(report) => print(name, &Report { text: terminal.addressed_report(report.text), ..report }),
         Err(error) => {
             // If standard error is closed, there is nowhere left to report the error.
-            let _ = io::stderr().write_all(error.render(name, output, &terminal.suggestions()).as_bytes());
-            ExitCode::from(error.exit_code())
+            let _ = Stream::Error.write(error.render(name, output, &terminal.suggestions()).as_bytes());
+            error.exit_code()
         }
+    };
+    if let Some(signal) = signals::received() {
+        signal.exit();
     }
+    exit_code.into()
 }
 
-/// Prints a report. A reader that closes the pipe early, as `head` does, is no failure.
-fn print(name: &str, report: &Report) -> ExitCode {
-    match io::stdout().lock().write_all(report.text.as_bytes()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
-            let _ = writeln!(io::stderr(), "{name}: cannot write the output: {error}");
-            ExitCode::from(1)
-        }
-        _ => ExitCode::from(report.exit_code),
-    }
+/// Prints a report, and returns the exit code. A reader that closes the pipe early, as `head` does, is no failure.
+fn print(name: &str, report: &Report) -> u8 {
+    let (text, exit_code) = match stdout::write(report.text.as_bytes()) {
+        Ok(_) => return report.exit_code,
+        // The signal may have ended the reader too, and the user must still learn what was changed.
+        Err(CommandError::Admin(AdminError::Interrupted)) => (report.text.clone(), INTERRUPTED),
+        Err(error) => (format!("{name}: {error}\n"), error.exit_code()),
+    };
+    let _ = Stream::Error.write(text.as_bytes());
+    exit_code
 }
 
 /// Returns the parser for node ids on the command line.

@@ -10,6 +10,7 @@ use super::follow::{show, watch};
 use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
 use crate::admin::AdminClient;
 use crate::admin::render::{render_operation, render_operations};
+use crate::process::streams::{READER_LEFT, reader_left};
 
 /// What `operation list` says if there is nothing to list.
 const NOTHING_MOVES: &str = "There are no operations. To see what a rebalance would move";
@@ -103,7 +104,11 @@ impl OperationCommand {
             }
         };
         match &self {
-            Self::Watch(args) => watch(view, &client, args.timeout, common, session).await,
+            Self::Watch(args) => tokio::select! {
+                biased;
+                report = watch(view, &client, args.timeout, common, session) => report,
+                () = reader_left() => Ok(Report::empty(READER_LEFT)),
+            },
             _ => show(view, common.output, render_operation),
         }
     }

@@ -19,7 +19,6 @@ use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::units::grouped;
 use futures::{FutureExt, StreamExt, future, stream};
-use tokio::signal::unix::{SignalKind, signal};
 
 use super::cluster::IN_FLIGHT;
 use super::file::File;
@@ -27,9 +26,6 @@ use super::plan::{Change, Plan, Status, Step};
 
 /// How many bytes of ACL entries one request carries. A node accepts 64 KiB, including the reason.
 const BATCH_BYTES: usize = 32 << 10;
-
-/// The exit code after SIGTERM, as a shell reports it.
-const TERMINATED: u8 = 143;
 
 /// Sends requests with one audit reason.
 pub(super) struct Sender<'s> {
@@ -248,6 +244,7 @@ pub(super) async fn apply(
                             (change.status, change.password) = (Status::Done, password.clone());
                             done += 1;
                         }
+                        Err(AdminError::Interrupted) => exit_code.set(INTERRUPTED),
                         Err(error) => {
                             (change.status, change.error) =
                                 (Status::Failed, Some(failure(&change.step, error)));
@@ -262,28 +259,17 @@ pub(super) async fn apply(
         }
     };
     let interruption = async {
-        exit_code.set(tokio::select! {
-            () = console.interrupted() => INTERRUPTED,
-            () = terminated() => TERMINATED,
-        });
+        console.interrupted().await;
+        exit_code.set(INTERRUPTED);
         future::pending::<()>().await;
     };
-    // The interruption is polled first, so that its signal handlers are installed before any request is sent.
+    // The interruption is polled first, so that no request is begun after it.
     tokio::select! {
         biased;
         () = interruption => {}
         () = work => {}
     }
     if changes.iter().all(|change| change.status == Status::Done) { 0 } else { exit_code.get() }
-}
-
-/// Resolves at SIGTERM, which is how CI systems cancel a job.
-async fn terminated() {
-    match signal(SignalKind::terminate()) {
-        Ok(mut signals) => drop(signals.recv().await),
-        // Without a handler, the signal ends the process.
-        Err(_) => future::pending().await,
-    }
 }
 
 fn failure(step: &Step, error: &AdminError) -> String {

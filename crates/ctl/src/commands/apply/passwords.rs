@@ -3,9 +3,10 @@
 //! Must never: print a password to standard error while standard output can carry it. Standard error often goes to a log.
 
 use std::cell::{Cell, RefCell};
-use std::io::{self, Write};
+use std::io;
 
 use chronik_common::admin::command::{Console, Output};
+use chronik_common::process::streams::Stream;
 use chronik_util::screen::line;
 
 /// Where the generated passwords go.
@@ -47,7 +48,6 @@ impl<'c> Passwords<'c> {
         if self.console.rewrites() {
             self.console.progress("");
         }
-        let mut stdout = io::stdout().lock();
-        stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush())
+        Stream::Output.write(text.as_bytes())
     }
 }

@@ -13,6 +13,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use chronik_common::admin::command::CommandError;
+use chronik_common::process::signals;
 use chronik_tls::authority::{Authority, AuthorityError, Holder, Side, new_key};
 use chronik_tls::{hosts, pem};
 use rustls::pki_types::ServerName;
@@ -390,6 +391,8 @@ enum Put {
 
 /// Writes a file. A concurrent reader finds the whole text or nothing of it.
 fn put(path: &Path, text: &str, how: Put) -> Result<(), CommandError> {
+    // The files of one command belong together.
+    signals::defer();
     let folder = path.parent().unwrap_or(Path::new("."));
     let mode = if matches!(how, Put::Secret | Put::ReplaceSecret) { 0o600 } else { 0o644 };
     let write = || {

@@ -15,11 +15,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, INTERRUPTED, Report};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::process::signals;
 use chronik_tui::{Context, TopError, TopOptions, View, is_watched};
 use clap::Args;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use self::cluster::Cluster;
 use self::load::Load;
@@ -71,7 +71,7 @@ impl DemoArgs {
         let console = call.session.console;
         let server = cluster::find_server(self.server.as_deref()).map_err(CommandError::usage)?;
         console.note(&format!("Starting three nodes of {} …", server.display()));
-        let mut signals = Signals::listen()?;
+        let mut interrupted = console.interrupted();
         let begin = async {
             let cluster = Cluster::start(&server).await?;
             let load = Load::start(cluster.addresses()).await.map_err(anyhow::Error::msg)?;
@@ -79,7 +79,7 @@ impl DemoArgs {
         };
         let (client, cluster, load) = tokio::select! {
             begun = begin => begun.map_err(|error| CommandError::Internal(error.to_string()))?,
-            () = signals.next() => return Ok(Report::empty(INTERRUPTED)),
+            () = &mut interrupted => return Ok(Report::empty(INTERRUPTED)),
         };
         console.note(&format!("Their data is in {} until the demo ends.", cluster.folder().display()));
         let scenario = Arc::new(Scenario::new(cluster, client.clone(), load.ledger()));
@@ -104,19 +104,21 @@ impl DemoArgs {
             }
         };
         let ended = tokio::select! {
-            ended = time => ended,
+            ended = time => match ended {
+                Err(TopError::Admin(AdminError::Interrupted)) => Ok(()),
+                ended => ended,
+            },
             () = killing => Ok(()),
-            () = signals.next() => Ok(()),
+            () = interrupted => Ok(()),
         };
+        // The signal that has ended the demonstration does not end the check. After a second one, the shells clean up.
+        signals::accept();
         console.note("Reading everything back …");
         let check = async {
             scenario.restart_all().await.map_err(|error| error.to_string())?;
             load.check().await
         };
-        // The signal that has ended the dashboard does not end the check. A second one means that the user
-        // does not want its result.
-        let mut signals = Signals::listen()?;
-        let checked = tokio::select! { checked = check => Some(checked), () = signals.next() => None };
+        let checked = tokio::select! { checked = check => Some(checked), () = console.interrupted() => None };
         let summary = scenario.summary();
         scenario.close().await;
         ended.map_err(|error| CommandError::Internal(error.to_string()))?;
@@ -157,32 +159,5 @@ impl DemoArgs {
         };
         let scenario: Arc<dyn chronik_tui::Stage> = scenario;
         chronik_tui::record(&client, &scenario, file, LARGEST_RECORDING, time).await
-    }
-}
-
-/// All signals by which a user or the system asks a program to end. They are caught so that the nodes are
-/// cleaned up.
-struct Signals([Signal; 4]);
-
-impl Signals {
-    fn listen() -> Result<Self, CommandError> {
-        let listen = |kind| signal(kind).map_err(|error| CommandError::Internal(error.to_string()));
-        Ok(Self([
-            listen(SignalKind::interrupt())?,
-            listen(SignalKind::quit())?,
-            listen(SignalKind::terminate())?,
-            listen(SignalKind::hangup())?,
-        ]))
-    }
-
-    /// Resolves at the next signal.
-    async fn next(&mut self) {
-        let Self([interrupt, quit, terminate, hangup]) = self;
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = quit.recv() => {}
-            _ = terminate.recv() => {}
-            _ = hangup.recv() => {}
-        }
     }
 }

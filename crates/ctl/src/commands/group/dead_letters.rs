@@ -11,6 +11,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::process::signals;
 use chronik_util::screen::{hanging, visible, width};
 use chronik_util::units::count;
 use clap::Args;
@@ -133,7 +134,7 @@ impl Pass<'_> {
         let mut unreadable: BTreeSet<_> = log.unavailable.iter().map(|it| it.partition).collect();
         let mut summary =
             Summary { group: group.clone(), dead_letter_topic: self.topic.to_owned(), ..Summary::default() };
-        for bounds in log.partitions {
+        'partitions: for bounds in log.partitions {
             let without_match =
                 if filter.since_ms.is_some() { bounds.end_offset } else { bounds.log_start_offset };
             let mut request = RedeliverLettersRequest {
@@ -149,7 +150,17 @@ impl Pass<'_> {
                 reason: self.change.reason.clone(),
             };
             while request.offset < bounds.end_offset {
-                let page = client.send(&REDELIVER_LETTERS, [group], &request).await?;
+                let page = match client.send(&REDELIVER_LETTERS, [group], &request).await {
+                    // The summary reports the earlier pages.
+                    Err(error) if signals::received().is_some() => {
+                        summary.errors.push(format!(
+                            "{}-{} from offset {}, and in later partitions: {error}",
+                            self.topic, bounds.partition, request.offset
+                        ));
+                        break 'partitions;
+                    }
+                    page => page?,
+                };
                 let is_stuck = page.next_offset <= request.offset;
                 unreadable.extend((is_stuck || page.has_unreadable).then_some(bounds.partition));
                 summary.letters.add(&page.letters);

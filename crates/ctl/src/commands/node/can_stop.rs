@@ -7,6 +7,7 @@ use std::time::Duration;
 use chronik_admin_types::v1::{CAN_STOP_NODES, CanStopNodes, Finding};
 use chronik_common::admin::command::{CommandError, INTERRUPTED, Report, TIMED_OUT, node_id};
 use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::process::streams::{READER_LEFT, reader_left};
 use chronik_util::input::seconds;
 use chronik_util::screen::{line, width};
 use clap::Args;
@@ -63,6 +64,7 @@ impl CanStopArgs {
             found = self.wait_for_it(&client, call, &mut last_reported) => return self.report(&found?, call),
             () = until(deadline) => TIMED_OUT,
             () = console.interrupted() => INTERRUPTED,
+            () = reader_left() => READER_LEFT,
         };
         if exit_code == TIMED_OUT && last_reported.is_empty() {
             console.note("No node has responded within the timeout.");

@@ -21,7 +21,6 @@ pub(crate) mod parse;
 pub(crate) mod print;
 pub(crate) mod range;
 pub(crate) mod scan;
-mod stdout;
 mod summary;
 pub(crate) mod writer;
 
@@ -29,7 +28,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::RecordHeader;
 use chronik_common::admin::AdminError;
-use chronik_common::admin::command::Console;
+use chronik_common::admin::command::{Console, stdout};
 
 /// The most requests that a command has in flight.
 const PARALLEL_REQUESTS: usize = 6;
@@ -63,6 +62,6 @@ pub(crate) fn cause(error: &AdminError) -> String {
             format!("the response from {} was lost ({})", lost.url, lost.cause)
         }
         AdminError::Unreachable(_) => "no node responds".into(),
-        AdminError::InvalidResponse { .. } => error.to_string(),
+        AdminError::InvalidResponse { .. } | AdminError::Interrupted => error.to_string(),
     }
 }

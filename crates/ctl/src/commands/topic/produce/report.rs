@@ -85,6 +85,7 @@ impl Failure {
             AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. } => {
                 (problem.code.to_string(), format!("{}; {}", problem.detail, problem.hint))
             }
+            AdminError::Interrupted => return lines,
             AdminError::Unreachable(_) => (Unreachable.to_string(), error.to_string()),
             AdminError::ResponseLost { .. } | AdminError::InvalidResponse { .. } => {
                 (AnswerLost.to_string(), cause(&error))

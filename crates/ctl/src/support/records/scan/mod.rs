@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use chronik_admin_types::v1::SearchFilter;
+use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, Console, INTERRUPTED, Report};
 use chronik_schema::search::Query;
 use tokio::time::sleep;
@@ -50,7 +51,10 @@ enum Stop {
 
 impl<E: Into<CommandError>> From<E> for Stop {
     fn from(error: E) -> Self {
-        Self::Failed(error.into())
+        match error.into() {
+            CommandError::Admin(AdminError::Interrupted) => Self::Interrupted,
+            error => Self::Failed(error),
+        }
     }
 }
 
@@ -114,8 +118,10 @@ impl<'a> Scan<'a> {
     pub(crate) async fn run(mut self, likely: Option<Likely<'_>>) -> Result<Report, CommandError> {
         let (began, interrupted) = (Instant::now(), self.console.interrupted());
         let outcome = tokio::select! {
-            outcome = self.read(likely) => outcome,
+            // Ctrl-C also ends the reader.
+            biased;
             () = interrupted => Err(Stop::Interrupted),
+            outcome = self.read(likely) => outcome,
             () = stdout::closed() => Err(Stop::PipeClosed),
         };
         self.summary.elapsed_ms = began.elapsed().as_millis() as u64;
