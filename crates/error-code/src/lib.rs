@@ -74,6 +74,7 @@ pub enum ErrorCode {
     InvalidOffset,
     InvalidRecords,
     InvalidSequence,
+    IsolationUnknown,
     KeyUnknown,
     LastAdminKey,
     Leaderless,

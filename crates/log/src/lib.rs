@@ -22,6 +22,7 @@
 //! | [`retention`] | retention by age and by size |
 //! | [`write_times`] | the age of records without a timestamp, or with one in seconds |
 //! | [`cleaning`] | log compaction |
+//! | [`gaps`] | the offsets without a record, as far as the log has been read |
 //! | [`trimming`] | the rest of a batch in which a log starts |
 //! | [`share`] | the progress and the locks of share groups (KIP-932) |
 //! | [`control`] | control entries |
@@ -39,6 +40,7 @@ pub mod compression;
 pub mod control;
 pub mod epochs;
 pub mod error;
+pub mod gaps;
 mod gzip;
 pub mod in_flight;
 pub mod incoming;
@@ -50,6 +52,7 @@ mod message_set;
 mod outline;
 pub mod prefix;
 pub mod producers;
+mod range_map;
 mod record_bytes;
 pub mod records;
 pub mod retention;

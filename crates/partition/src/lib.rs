@@ -23,6 +23,7 @@ mod copying;
 mod deletion;
 mod expiry;
 mod fence;
+mod gaps;
 mod leadership;
 mod linger;
 mod machine;
@@ -61,6 +62,7 @@ pub use accumulator::{AppendError, AppendedAt, Appending, Handover, NewBatch};
 pub use cleaning::{CleanRange, Cleanable, CleanedLog, CleaningLimits};
 pub use deletion::{DeleteError, Expiring};
 pub use expiry::Expired;
+pub use gaps::{FirstRecord, FirstRecords};
 pub use linger::Urgency;
 pub use machine::PartitionMachine;
 pub use offsets::TimestampOffset;
@@ -145,7 +147,7 @@ pub struct NodeWide {
     /// The budget for the producer state of all replicas.
     pub producer_memory: ProducerMemory,
     partial_entries: reader::EntryCache,
-    share_gaps: share::GapIndexes,
+    gaps: gaps::GapIndexes,
     share_policies: OnceLock<SharePolicies>,
     lock_sender: OnceLock<LockSender>,
     /// Bytes of batches that wait for a proposal, over all partitions.
@@ -168,7 +170,7 @@ impl Default for NodeWide {
             share_changes: ChangedPartitions::default(),
             dead_letters: ChangedPartitions::default(),
             partial_entries: reader::EntryCache::default(),
-            share_gaps: share::GapIndexes::default(),
+            gaps: gaps::GapIndexes::default(),
             share_policies: OnceLock::new(),
             lock_sender: OnceLock::new(),
             producer_memory: ProducerMemory::default(),

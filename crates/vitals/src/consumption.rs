@@ -124,12 +124,13 @@ pub struct Consumption {
     positions: BTreeMap<PartitionId, Position>,
     memberships: Vec<Membership>,
     fetched_ms: Option<i64>,
+    read_committed: Option<bool>,
 }
 
 impl Consumption {
-    /// Records a Fetch response.
-    pub fn note_fetch(&mut self, now_ms: i64) {
-        self.fetched_ms = Some(now_ms);
+    /// Records a Fetch response, and the isolation level of its request.
+    pub fn note_fetch(&mut self, read_committed: bool, now_ms: i64) {
+        (self.fetched_ms, self.read_committed) = (Some(now_ms), Some(read_committed));
     }
 
     /// Records one partition of a Fetch response.
@@ -224,6 +225,7 @@ impl Consumption {
             positions,
             memberships,
             fetched_ms: self.fetched_ms,
+            read_committed: self.read_committed,
             lacks_positions: self.positions.len() >= MAX_POSITIONS,
             closed_ms: None,
         })
@@ -237,6 +239,7 @@ impl Consumption {
             positions,
             memberships: self.memberships,
             fetched_ms: self.fetched_ms,
+            read_committed: self.read_committed,
             closed_ms: Some(now_ms),
             ..ConsumerState::default()
         })
@@ -267,6 +270,8 @@ pub struct ConsumerState {
     pub memberships: Vec<Membership>,
     /// The time of its last Fetch response.
     pub fetched_ms: Option<i64>,
+    /// Whether its last Fetch request had `read_committed`. A node of version 2.6 does not report it.
+    pub read_committed: Option<bool>,
     /// Whether it may fetch more partitions than are recorded.
     pub lacks_positions: bool,
     /// When the connection ended.
@@ -303,14 +308,18 @@ impl ConsumerConnection {
         }
     }
 
-    /// Converts the times of its fetches to a clock that is `ahead_ms` ahead.
+    /// Converts the times of its fetches and of its requests to groups to a clock that is `ahead_ms` ahead.
     pub fn shift(&mut self, ahead_ms: i64) {
-        let ConsumerState { positions, fetched_ms, closed_ms, .. } = &mut self.state;
+        let ConsumerState { positions, memberships, fetched_ms, closed_ms, .. } = &mut self.state;
         let of_positions = positions.iter_mut().flat_map(|(_, it)| {
             let reads = it.first.iter_mut().chain(&mut it.reread).map(|read| &mut read.at_ms);
             reads.chain([&mut it.changed_ms])
         });
-        for time in of_positions.chain(fetched_ms).chain(closed_ms) {
+        let of_groups = memberships.iter_mut().flat_map(|it| {
+            let departure = it.departure.iter_mut().map(|departure| &mut departure.at_ms);
+            departure.chain([&mut it.first_joined_ms, &mut it.joined_ms, &mut it.last_request_ms])
+        });
+        for time in of_positions.chain(of_groups).chain(fetched_ms).chain(closed_ms) {
             *time = time.saturating_add(ahead_ms);
         }
     }

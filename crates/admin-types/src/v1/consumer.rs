@@ -10,8 +10,8 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::endpoint::{NAME, change_requests};
 use super::{
-    Access, AclRule, AuditAction, Diagnosis, Endpoint, Hazard, HttpMethod, Resource, Scope, ShareDetail,
-    StreamsDetail,
+    Access, AclRule, AuditAction, Diagnosis, Endpoint, Hazard, HttpMethod, IsolationLevel, Resource, Scope,
+    ShareDetail, StreamsDetail,
 };
 use crate::decimal;
 
@@ -127,6 +127,10 @@ pub struct GroupInfo {
     /// The number of further partitions with offsets, whose topics a bound caller may not describe.
     #[serde(default)]
     pub hidden_partitions: u64,
+    /// Its isolation level; present only if that is known and makes a difference to the lag.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub isolation_level: Option<IsolationLevel>,
 }
 
 impl GroupInfo {
@@ -143,6 +147,7 @@ impl GroupInfo {
             diagnoses: Vec::new(),
             observations: Vec::new(),
             hidden_partitions: 0,
+            isolation_level: None,
         }
     }
 
@@ -170,7 +175,7 @@ pub struct GroupMember {
 }
 
 /// A group's position in one partition.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GroupPartition {
     /// The topic.
     pub topic: String,
@@ -182,9 +187,20 @@ pub struct GroupPartition {
     /// The offset up to which the group may read; absent while the partition has no responding leader.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub high_watermark: Option<i64>,
-    /// `high_watermark` − `committed`, at least 0. Markers of transactions before the first unread record do not count.
+    /// The records that the group receives from `committed` on. Transaction markers and compacted offsets do not count.
+    /// Aborted records count only if the group is known to use `read_uncommitted`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub lag: Option<i64>,
+    /// Whether `lag` includes offsets that may have no record, because a leader has not read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
+    /// The aborted records after `committed` that `lag` omits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<i64>,
+    /// The records that wait for an open transaction with `read_committed`. `lag` omits them if a consumer group is known to
+    /// use that level.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub held: Option<i64>,
     /// The timestamp of the first unread record, in milliseconds since 1970; absent if there is no lag or the
     /// leader did not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -277,7 +293,7 @@ pub struct DeleteGroupRequest {
 }
 
 /// A committed offset that changes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OffsetChange {
     /// The topic.
     pub topic: String,
@@ -292,6 +308,9 @@ pub struct OffsetChange {
     /// Unread records that the group skips; 0 if it moves backwards or had no committed offset.
     #[serde(default, deserialize_with = "decimal::deserialize")]
     pub skipped: i64,
+    /// Whether `skipped` includes offsets that may have no record, because a leader has not read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
     /// The requested offset, if it is out of range; `to` is then the log's start or end.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub out_of_range: Option<i64>,

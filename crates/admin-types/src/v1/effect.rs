@@ -23,7 +23,7 @@ pub const TOPIC_CLIENTS: Endpoint<(), TopicClients> = Endpoint::read(
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Effect {
     /// Records that are permanently deleted: all records of a deleted topic, or those that the next retention
-    /// pass deletes under the new settings.
+    /// pass deletes under the new settings. This counts their offsets, with any transaction markers and compacted offsets.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub records: i64,
     /// The bytes of their batches.
@@ -47,9 +47,12 @@ pub struct Effect {
 pub struct GroupLoss {
     /// The group.
     pub group: String,
-    /// How many there are, by the offsets that it has committed.
+    /// How many of them it would receive from its committed offsets on.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub records: i64,
+    /// Whether `records` includes offsets that may have no record, because a leader has not read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
 }
 
 /// `GET /admin/v1/topics/{topic}/clients`: clients that produced to or consumed from a topic in the last five

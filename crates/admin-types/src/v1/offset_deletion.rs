@@ -68,4 +68,7 @@ pub struct DeletedOffset {
     /// The records that the group has not read; absent if the partition's leader did not respond.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lag: Option<i64>,
+    /// Whether `lag` includes offsets that may have no record, because a leader has not read them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
 }

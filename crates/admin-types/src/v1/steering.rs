@@ -148,7 +148,8 @@ pub struct SkipRecordsRequest {
     /// record or, without `through`, the record that holds up the window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<i64>,
-    /// The offset of the last record to skip; absent: only one record is skipped.
+    /// The offset of the last record to skip; absent: only the record that the group receives next. If that
+    /// depends on an isolation level that is unknown, the request fails with `isolation_unknown`.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub through: Option<i64>,
     /// The `ranges` of a dry run. A share group skips no record outside them, and another group fails with

@@ -37,7 +37,6 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("links/verify", "an unknown start of the source skips no record"),
     ("maintenance/scrub/mod", "without headers, the scrub counts as incomplete"),
     ("node/base/log_marks", "the caller treats a partition without a response as unknown"),
-    ("node/coordinators/groups/lags", "`None` is an unknown time"),
     ("node/coordinators/groups/share_ops/changes", "`None` is another type of group, not a failure"),
     ("node/coordinators/groups/share_ops/changes", "likewise, after a pause"),
     ("node/coordinators/groups/share_ops/leader", "the caller treats a missing response as unknown"),

@@ -13,6 +13,10 @@ const SHOWN: usize = 10;
 pub(crate) const COMPACTION: &str =
     "\nCompaction permanently deletes all but the latest record of each key.\n";
 
+/// The note below counts of unread records that may be too high.
+pub(crate) const UPPER_BOUND: &str =
+    "These counts may include markers, aborted records and compacted offsets.\n";
+
 /// Renders the response to a change of a topic, with everything that a dry run reports.
 pub(crate) fn render_effect(response: &TopicAnswer, width: Option<u16>) -> String {
     let mut out = format!("{}\n", chronik_util::screen::visible(&response.message));
@@ -73,7 +77,8 @@ fn losses(effect: &Effect, width: Option<u16>) -> String {
         effect.groups.iter().take(SHOWN).map(|loss| vec![loss.group.clone(), loss.records.to_string()]);
     let table = render(&[text("GROUP", 0), quantity("UNREAD", 0)], rows, width);
     let others = others(effect.groups.len(), "");
-    format!("\nConsumer groups that lose unread records:\n{table}{others}")
+    let bound = if effect.groups.iter().any(|loss| loss.is_upper_bound) { UPPER_BOUND } else { "" };
+    format!("\nConsumer groups that lose unread records:\n{table}{others}{bound}")
 }
 
 fn users(topic: &str, clients: &[TopicClient], width: Option<u16>) -> String {
@@ -170,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_dry_run_shows_who_loses_records_and_who_uses_the_topic() {
-        let loss = |group: &str, records| GroupLoss { group: group.into(), records };
+        let loss = |group: &str, records| GroupLoss { group: group.into(), records, is_upper_bound: false };
         let effect = Effect {
             records: 606_005,
             groups: vec![loss("billing", 600_000), loss("statistics", 7)],

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::partition::{Deliveries, Now, SharePartition, SharePolicy};
-use super::range_map::length;
+use crate::range_map::length;
 
 /// A batch that begins in the window is acquired whole, but at most this many offsets beyond the window.
 const MAX_OVERSHOOT: i64 = 10_000;

@@ -9,7 +9,7 @@ use bytes::{BufMut, BytesMut};
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
-use super::range_map::{RangeMap, length};
+use crate::range_map::{RangeMap, length};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 
 /// The most ranges in a list until it is marked as long.

@@ -8,7 +8,6 @@
 //! | `retry`, `window` | likewise: the delays between deliveries, and the limit on new records |
 //! | `transfer` | the locks that a leader passes to its successor |
 //! | `redelivery` | how discarded records become new again |
-//! | `gaps` | the offsets without a record, as far as the log has been read |
 //! | `leader` | the leader's share partitions, and the entry that it proposes next |
 //!
 //! The leader changes a copy of the state at once, and proposes the same changes in the same order.
@@ -19,10 +18,8 @@
 mod acquisition;
 mod discarded;
 mod entry;
-mod gaps;
 mod leader;
 mod partition;
-mod range_map;
 mod redelivery;
 mod retry;
 mod state;
@@ -35,7 +32,6 @@ pub use acquisition::{AcquiredRecords, Demand, LogBatch};
 pub use discarded::{Cause, Discarded};
 pub use entry::ShareGroups;
 pub(crate) use entry::{SHARE, ShareEntry};
-pub use gaps::GapIndex;
 pub use leader::{MAX_GROUPS, ShareLeader};
 pub use partition::{Action, InFlight, Now, Refusal, SharePartition, SharePolicy, ShareView};
 pub use redelivery::{OffsetOutcomes, OffsetRedelivery};

@@ -12,9 +12,9 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::discarded::{Cause, Discarded};
-use super::range_map::{RangeMap, length};
 use super::retry::{Delay, RetryBackoff};
 use super::state::{Change, DeliveryState, ShareState, Unfinished};
+use crate::range_map::{RangeMap, length};
 
 /// The leader's time.
 #[derive(Debug, Clone, Copy)]

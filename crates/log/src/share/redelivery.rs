@@ -7,8 +7,8 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use super::partition::{Deliveries, SharePartition};
-use super::range_map::{RangeMap, overlap};
 use super::state::{ShareState, Unfinished};
+use crate::range_map::{RangeMap, overlap};
 
 /// A request to redeliver single records, such as those that dead letters name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

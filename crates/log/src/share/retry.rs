@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::partition::{Deliveries, Now, SharePartition, SharePolicy};
-use super::range_map::ALL;
+use crate::range_map::ALL;
 
 /// Delays end at most this often, because finding them visits all.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use serde::{Deserialize, Serialize};
 
 use super::discarded::{Cause, DiscardList, Discarded};
-use super::range_map::{ALL, RangeMap, overlap};
+use crate::range_map::{ALL, RangeMap, overlap};
 use crate::wire::{DecodeError, Reader, put_i64, put_offsets, put_u64};
 
 const VERSION: u8 = 1;

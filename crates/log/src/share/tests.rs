@@ -534,14 +534,3 @@ fn transferred_locks_hold_at_the_next_leader_and_their_expiry_is_no_delivery() {
     queue.pass(LOCK / 2);
     assert_eq!(queue.fetch("b", 500, false), [(20..30, 1)]);
 }
-
-#[test]
-fn only_offsets_that_were_read_count_as_gaps() {
-    let (mut index, batch) =
-        (GapIndex::default(), |offsets, is_gap, removed| LogBatch { offsets, is_gap, removed });
-    index.note(&[batch(10..20, false, vec![12..15]), batch(20..21, true, vec![])]);
-    assert_eq!((index.records(&[0..13, 14..30]), index.unscanned(10..30)), (26, Some(21..30)));
-    index.invalidate();
-    index.forget_before(15);
-    assert_eq!((index.records(&[10..21]), index.unscanned(15..21)), (10, Some(15..21)));
-}

@@ -4,7 +4,7 @@
 //! Must never: let the waiting records make the state grow without bound.
 
 use super::partition::{Now, SharePartition};
-use super::range_map::length;
+use crate::range_map::length;
 
 /// The window passes no further waiting record while this many ranges of offsets are unfinished.
 pub(super) const MAX_WAITING_RANGES: usize = 10_000;

@@ -10,7 +10,12 @@ pub(super) fn hide_dependants(effect: &mut Effect, caller: &Caller) {
     let Some(view) = &caller.view else { return };
     let hidden: Vec<_> = effect.groups.extract_if(.., |loss| !view.sees_group(&loss.group)).collect();
     if let Some(records) = hidden.iter().map(|loss| loss.records).max() {
-        effect.groups.push(GroupLoss { group: counted(hidden.len(), "hidden group"), records });
+        let is_upper_bound = hidden.iter().any(|loss| loss.is_upper_bound);
+        effect.groups.push(GroupLoss {
+            group: counted(hidden.len(), "hidden group"),
+            records,
+            is_upper_bound,
+        });
     }
     clients(&mut effect.clients, caller);
 }

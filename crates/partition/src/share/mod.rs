@@ -3,7 +3,6 @@
 //! - [`leader`]: commits changes, confirms the leadership and expires locks;
 //! - [`delivery`]: acquires and acknowledges records for members; [`turns`]: the order of waiting fetches;
 //! - [`reader`]: reads the batches of a fetch;
-//! - [`gaps`]: finds the offsets without a record, so that counts omit them;
 //! - [`transfer`]: waits for held records before a leadership transfer, and passes the remaining locks on;
 //!   [`pauses`]: when each group stops getting records for it;
 //! - [`admin`]: reads and changes the state for coordinators and operators;
@@ -12,7 +11,6 @@
 mod admin;
 mod changed;
 mod delivery;
-mod gaps;
 mod leader;
 mod pauses;
 mod reader;
@@ -25,7 +23,6 @@ use crate::ReadError;
 
 pub use changed::ChangedPartitions;
 pub use delivery::{AutoOffset, Confirmation, Delivery, ShareFetch, ShareWaiting};
-pub(crate) use gaps::GapIndexes;
 pub(crate) use leader::Leader;
 pub(crate) use transfer::InheritedLocks;
 pub use transfer::{LockSender, LockTransfer, Suspension};

@@ -48,7 +48,7 @@ impl LivePartition {
     }
 
     /// Describes the result of a read from the offset `first`, which began when the prefix ended at `prefix_end`.
-    pub(super) async fn describe_batches(
+    pub(crate) async fn describe_batches(
         &self,
         first: i64,
         prefix_end: i64,

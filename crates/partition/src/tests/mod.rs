@@ -9,6 +9,7 @@ mod cleaning;
 mod copying;
 mod corruption;
 mod deleting;
+mod gaps;
 mod idempotence;
 mod in_flight;
 mod memory;

@@ -8,21 +8,21 @@ use crate::{Isolation, Slice};
 
 impl Node {
     /// Starts a node that keeps no entry in memory, on a disk that counts every read.
-    async fn without_cache() -> Self {
+    pub(super) async fn without_cache() -> Self {
         let (disk, defaults) = (Arc::new(MemoryDisk::default()), Options::with_file_size(LARGE_FILES));
         let options = Options { disk, cache_bytes: 0, lag_cache_bytes: 0, ..defaults };
         Self::open_with(tempfile::tempdir().unwrap(), options).await
     }
 
     /// Appends so many copies of a batch at once.
-    async fn append_copies(&self, batch: &Bytes, copies: usize) {
+    pub(super) async fn append_copies(&self, batch: &Bytes, copies: usize) {
         let queued: Vec<_> = (0..copies).map(|_| self.queue(batch)).collect();
         for receiver in queued {
             append_result(receiver).await.unwrap();
         }
     }
 
-    async fn until_cold(&self) {
+    pub(super) async fn until_cold(&self) {
         let (group, end) = (self.partition.group().unwrap(), self.partition.bounds().1 as u64);
         until("the entries have left memory", || group.log().locate_hot(end - 1).is_none()).await;
     }

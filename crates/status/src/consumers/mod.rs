@@ -8,6 +8,7 @@
 
 mod commits;
 mod condition;
+mod isolation;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ use chronik_vitals::{
 use serde::{Deserialize, Serialize};
 
 use condition::Condition;
+pub use isolation::{LastMembers, ReadersByClient};
 pub use trends::Trends;
 
 /// A group is stuck once it has had unread records for this long without advancing, in milliseconds.

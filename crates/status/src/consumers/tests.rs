@@ -37,7 +37,7 @@ impl Script {
     }
 
     fn fetch(&mut self, second: i64, offset: i64) -> &mut Self {
-        self.open.note_fetch(second * 1000);
+        self.open.note_fetch(false, second * 1000);
         self.open.note_position(ORDERS, offset, true, second * 1000);
         self
     }
@@ -134,7 +134,7 @@ fn a_consumer_that_keeps_fetching_is_not_stuck() {
 #[test]
 fn the_fetches_of_other_partitions_are_no_evidence_of_a_pause_while_a_node_is_missing() {
     let mut script = Script::default();
-    script.join(0).open.note_fetch(199_000);
+    script.join(0).open.note_fetch(false, 199_000);
     script.open.note_position((ORDERS.0, 1), 9, true, 199_000);
     assert!(script.at(200).starts_with("Observation"));
     (script.lacks_a_node, script.is_reported_elsewhere) = (true, true);

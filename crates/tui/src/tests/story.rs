@@ -89,8 +89,8 @@ pub(super) fn stuck(state: &mut State, moment: i64) {
             lag: Some(lag),
             first_unread_ms: Some(moment - if index == 17 { 176_000 } else { 1_000 }),
             committed_since_ms: Some(moment - if index == 17 { 176_000 } else { 1_000 }),
-            expiring: None,
             member_id: Some(members[index as usize / 12].into()),
+            ..GroupPartition::default()
         }
     };
     let member = |(number, id): (usize, &str)| GroupMember {

@@ -21,8 +21,10 @@ async fn the_leader_says_how_old_the_first_unread_record_is_and_when_it_goes() {
         .consumer_groups
         .unread_here(&[(groups[0], 0), (groups[1], 0), (groups[1], 1), (99, 0)])
         .await;
-    let said: Vec<_> =
-        reports.iter().map(|u| (u.group, u.offset, u.written_ms == Some(old), u.expiring)).collect();
+    let said: Vec<_> = reports
+        .iter()
+        .map(|u| (u.group, u.offset, u.backlog(None).written_ms == Some(old), u.backlog(None).expiring))
+        .collect();
     let soon = Some(ExpiringRecords { records: 1, at_ms: old + hour + 1 });
     assert_eq!(
         said,

@@ -224,7 +224,7 @@ quotas: [{user: bob, producer_byte_rate: 5}]
 fn grants_precede_revocations_and_effects_are_shown() {
     let mut plan = plan(NEXT, SHOP, true);
     let altered = plan.changes.iter_mut().find(|change| change.name == "orders").unwrap();
-    let groups = vec![GroupLoss { group: "billing".into(), records: 4 }];
+    let groups = vec![GroupLoss { group: "billing".into(), records: 4, is_upper_bound: false }];
     altered.dry_run = Some(TopicAnswer {
         topic: "orders".into(),
         partitions: 6,

@@ -37,6 +37,7 @@ use self::skip::SkipArgs;
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::lag::lag_notes;
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::support::usage::largest_unit;
@@ -323,6 +324,9 @@ fn describe(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
         let (name, records) = (name(partition), count(expiring.records.unsigned_abs(), "unread record"));
         let left = duration(seconds_between(now_ms, expiring.at_ms));
         line(&mut head, format_args!("Retention deletes {records} of {name}, the first in {left}."));
+    }
+    for sentence in lag_notes(group) {
+        hanging(&mut head, "", &sentence, width);
     }
     if group.hidden_partitions > 0 {
         let hidden = count(group.hidden_partitions, "partition");

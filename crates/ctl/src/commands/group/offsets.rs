@@ -6,6 +6,7 @@ use chronik_util::screen::{line, paragraph};
 use chronik_util::units::count;
 
 use crate::support::call::Call;
+use crate::support::effect::UPPER_BOUND;
 use crate::support::preview::DRY_RUN;
 use crate::support::table::{known, number, quantity, render, text};
 
@@ -39,15 +40,15 @@ pub(crate) fn new_offsets(set: &OffsetsReport, is_plan: bool, width: Option<u16>
 
 /// Describes new offsets in one line.
 pub(super) fn summary(changes: &[OffsetChange]) -> String {
-    let records = |of: fn(&OffsetChange) -> i64| {
-        count(
-            changes.iter().map(|change| of(change).max(0).unsigned_abs()).fold(0, u64::saturating_add),
-            "record",
-        )
+    let sum = |of: fn(&OffsetChange) -> i64| {
+        changes.iter().map(|change| of(change).max(0).unsigned_abs()).fold(0, u64::saturating_add)
     };
-    let repeated = records(|change| change.from.map_or(0, |from| from.saturating_sub(change.to)));
-    let (offsets, skipped) = (count(changes.len() as u64, "offset"), records(|change| change.skipped));
-    format!("sets {offsets}; skips {skipped}; goes back by {repeated}")
+    let repeated =
+        count(sum(|change| change.from.map_or(0, |from| from.saturating_sub(change.to))), "offset");
+    let (offsets, skipped) =
+        (count(changes.len() as u64, "offset"), count(sum(|change| change.skipped), "record"));
+    let bound = if changes.iter().any(|change| change.is_upper_bound) { "up to " } else { "" };
+    format!("sets {offsets}; skips {bound}{skipped}; goes back by {repeated}")
 }
 
 fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
@@ -67,7 +68,8 @@ fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
         }
         _ => String::new(),
     };
-    render(&columns, rows, width) + &out_of_range(changes) + &note
+    let bound = if changes.iter().any(|change| change.is_upper_bound) { UPPER_BOUND } else { "" };
+    render(&columns, rows, width) + &out_of_range(changes) + &note + bound
 }
 
 /// Names the partitions whose log does not contain the offset that was asked for, so that the group is set to an end of
@@ -96,7 +98,7 @@ mod tests {
     fn a_reset_shows_what_changes() {
         let change = |partition, from, to, skipped| {
             let topic = "orders".into();
-            OffsetChange { topic, partition, from, to, skipped, out_of_range: None }
+            OffsetChange { topic, partition, from, to, skipped, ..OffsetChange::default() }
         };
         insta::assert_snapshot!("group_reset", changes(&[change(0, Some(100), 5, 0)], Some(80)));
         let forward = [change(0, Some(100), 1300, 1200), change(1, None, 7, 0)];

@@ -19,6 +19,7 @@ use serde::Serialize;
 
 use self::load::PartitionLoad;
 use crate::support::call::{Call, help_end};
+use crate::support::lag::lag_notes;
 use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};
@@ -184,6 +185,7 @@ fn render_group(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
     let members = count(summary.members, "member");
     let mut sentences = vec![format!("Group {}: {}, {members}, lag {lag}.", summary.group, summary.state)];
+    sentences.extend(lag_notes(group));
     let mut problems = match &group.share {
         Some(share) => {
             let (acquired, discarded) = (total(share, |p| p.acquired), total(share, |p| p.discarded));

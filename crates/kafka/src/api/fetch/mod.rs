@@ -281,7 +281,7 @@ impl<B: Backend> Fetch<B> {
         let (selection, mut collector) = (&self.state.selection, ErrorCollector::new(self.envelope.api()));
         let (mut activity, mut consumption) = (self.connection.activity(), self.connection.consumption());
         let now_ms = chronik_util::now_ms();
-        consumption.note_fetch(now_ms);
+        consumption.note_fetch(self.conditions.read_committed, now_ms);
         for Partition { topic, read, outcome, .. } in selection.due_partitions() {
             let (topic, ReadRequest { partition, offset, .. }) = (&selection.topics[*topic], *read);
             let message = (outcome.error == Some(ResponseError::OffsetOutOfRange))

@@ -68,7 +68,10 @@ impl ConsumerGroups {
     }
 
     /// The selected connections of all nodes, and whether every live node has responded.
-    async fn fetch_positions(&self, selection: ConsumerSelection) -> (Vec<ConsumerConnection>, bool) {
+    pub(super) async fn fetch_positions(
+        &self,
+        selection: ConsumerSelection,
+    ) -> (Vec<ConsumerConnection>, bool) {
         let (replies, missing) = self.query_nodes(self.context.members(), Consumers(selection)).await;
         let mut all = Vec::new();
         for (mut connections, their_ms) in replies.into_values() {

@@ -8,15 +8,17 @@ use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
 
 use super::ConsumerGroups;
-use super::lags::Unread;
-use super::offsets::{Bounds, unread};
+use super::backlog::{IsolationLevels, Unread, UnreadReports};
+use super::offsets::Bounds;
 use super::requests::{self, Request};
 
 /// The leaders' reports of the partitions that groups read. A partition without one gets no lag.
 pub(super) struct PartitionStates {
     pub(super) bounds: BTreeMap<GroupId, Bounds>,
     /// By partition and committed offset; only where there is something to read.
-    pub(super) unread: BTreeMap<(GroupId, i64), Unread>,
+    pub(super) unread: UnreadReports,
+    /// Only of the groups to whose backlog it makes a difference.
+    pub(super) levels: IsolationLevels,
 }
 
 impl ConsumerGroups {
@@ -27,20 +29,23 @@ impl ConsumerGroups {
         image: &MetadataImage,
         groups: impl IntoIterator<Item = &GroupReport>,
     ) -> PartitionStates {
-        let offsets = groups.into_iter().flat_map(|g| &g.offsets);
+        let mut groups: Vec<_> = groups.into_iter().collect();
+        let offsets = groups.iter().flat_map(|g| &g.offsets);
         let at: BTreeSet<(GroupId, i64)> =
             offsets.filter_map(|(topic, p, offset)| Some((image.group_of(topic, *p)?, *offset))).collect();
         let read: Vec<GroupId> = at.iter().map(|(group, _)| *group).collect();
         let (bounds, _unknown) = self.gather_bounds(&read, requests::Bounds, Timeouts::ONCE).await.split();
         let is_behind = |(group, offset): &(GroupId, i64)| {
-            bounds.get(group).is_some_and(|known| unread(*offset, known.log_start, known.high_watermark) > 0)
+            bounds.get(group).is_some_and(|known| !known.after(*offset).is_empty())
         };
-        let behind = at.into_iter().filter(is_behind).map(|at| (at, at.0)).collect();
-        let by_position =
-            |_, all: Vec<Unread>| all.into_iter().map(|one| ((one.group, one.offset), one)).collect();
-        let responses = self.query_leaders(&behind, Timeouts::ONCE, requests::Unread, by_position);
-        let (unread, _unknown) = responses.await.split();
-        PartitionStates { bounds, unread }
+        let unread = self.request_unread(&at.into_iter().filter(is_behind).collect(), Timeouts::ONCE).await;
+        groups.retain(|report| {
+            let offsets = report.offsets.iter();
+            offsets
+                .filter_map(|(topic, p, offset)| unread.get(&(image.group_of(topic, *p)?, *offset)))
+                .any(Unread::depends_on_level)
+        });
+        PartitionStates { bounds, unread, levels: self.recent_isolation_levels(groups).await }
     }
 
     /// The bounds that offsets are moved into. Those of a deposed leader would move a group back.

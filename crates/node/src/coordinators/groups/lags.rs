@@ -1,7 +1,7 @@
 //! How far consumer groups are behind: the age of their unread records, and the records that retention deletes before they are
 //! read.
 //!
-//! The leader of a partition knows how old a record is and when retention deletes it. The coordinator of a group knows what the
+//! The leader of a partition knows the [backlog](super::backlog) at an offset. The coordinator of a group knows what the
 //! group has committed, and asks the leaders: at most every [`FRESH`], and only when it is asked itself, as other nodes do once a
 //! minute.
 //!
@@ -13,8 +13,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{ExpiringRecords, GroupPartition};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 
 use super::ConsumerGroups;
 use super::assessments::find_stuck;
@@ -24,9 +23,6 @@ use crate::data::group_config::dead_letter_rights::Rules;
 use crate::data::group_config::dead_letter_topic;
 use chronik_cluster::now_ms;
 use chronik_coordinator::GroupReport;
-use chronik_log::batches;
-use chronik_partition::LivePartition;
-use chronik_raft::GroupId;
 use chronik_status::consumers::{Assessment, Gravity, Trends};
 use chronik_status::{ExpiringReport, ShareGroupReport, StuckGroupReport};
 
@@ -34,49 +30,12 @@ use chronik_status::{ExpiringReport, ShareGroupReport, StuckGroupReport};
 const FRESH: Duration = Duration::from_secs(5);
 /// Answers that are younger than this can be used while the leaders are asked again.
 pub const USABLE: Duration = Duration::from_mins(1);
-/// How long a leader searches its logs for one request. It remembers what it has found, so the next request
-/// gets further.
-const LOOKING: Duration = Duration::from_millis(500);
-/// How many records a leader remembers the age of. The age of a record never has to be looked up again.
-const REMEMBERED: usize = 10_000;
-/// How far ahead a leader looks for records that expire, at most, in milliseconds.
-const AHEAD_MS: u64 = 24 * 60 * 60 * 1000;
-/// How often a leader reads on after offsets without records, and how much each time.
-const MAX_GAPS: usize = 100;
-const GAP_READ_BYTES: usize = 64 << 10;
 /// The most groups that one node reports, and the most partitions of each.
 const MAX_REPORTED: usize = 100;
-
-/// What there is to read from an offset on, as reported by the partition's leader.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Unread {
-    /// The Raft group of the partition.
-    pub group: GroupId,
-    /// The offset of the request.
-    pub offset: i64,
-    /// How many transaction markers and compacted offsets come before the first unread record. Many consumers commit the
-    /// offset of a marker when they have read everything.
-    pub(crate) markers: i64,
-    /// The timestamp of the first unread record that still exists.
-    pub written_ms: Option<i64>,
-    /// The unread records that retention is about to delete.
-    pub expiring: Option<ExpiringRecords>,
-}
-
-/// What is written at an offset.
-#[derive(Clone, Copy)]
-enum OffsetContent {
-    /// Transaction markers and emptied batches, up to this offset.
-    Gap { end: i64 },
-    /// A record, with the greatest timestamp of its batch.
-    Record(Option<i64>),
-}
 
 /// What this node has found out lately about the lags of groups.
 #[derive(Default)]
 pub(crate) struct Lags {
-    /// What is written, by partition and offset.
-    written: Mutex<HashMap<(GroupId, i64), OffsetContent>>,
     /// Held while the leaders are queried: concurrent callers wait and get the same results.
     refreshing: tokio::sync::Mutex<Trends>,
     last: Mutex<Option<(Instant, TopicLags)>>,
@@ -130,81 +89,6 @@ pub struct TopicLag {
 }
 
 impl ConsumerGroups {
-    /// What there is to read from these offsets on, in the partitions that this node leads.
-    pub async fn unread_here(&self, offsets: &[(GroupId, i64)]) -> Vec<Unread> {
-        let deadline = Instant::now() + LOOKING;
-        let mut reports = Vec::with_capacity(offsets.len());
-        for &(group, offset) in offsets {
-            let Some(partition) = self.context.partitions.ready_leader(group) else {
-                continue;
-            };
-            let from = offset.max(partition.bounds().0);
-            let Ok((first, written_ms)) = timeout_at(deadline, self.first_record(&partition, from)).await
-            else {
-                break;
-            };
-            let expiring = self.expiring(&partition, first, written_ms);
-            reports.push(Unread { group, offset, markers: first - from, written_ms, expiring });
-        }
-        reports
-    }
-
-    /// The offset of the first record from `from` on that is no marker, and its timestamp if there is such a record.
-    async fn first_record(&self, partition: &Arc<LivePartition>, from: i64) -> (i64, Option<i64>) {
-        let mut offset = from;
-        for _ in 0..MAX_GAPS {
-            if offset >= partition.bounds().1 {
-                return (offset, None);
-            }
-            match self.written(partition, offset).await {
-                Some(OffsetContent::Gap { end }) => offset = end,
-                Some(OffsetContent::Record(written_ms)) => return (offset, written_ms),
-                None => return (offset, None),
-            }
-        }
-        (offset, partition.written_ms(offset).await.ok().flatten())
-    }
-
-    async fn written(&self, partition: &Arc<LivePartition>, offset: i64) -> Option<OffsetContent> {
-        let at = (partition.id(), offset);
-        let known = self.lags.written.lock().get(&at).copied();
-        if known.is_some() {
-            return known;
-        }
-        let found = if offset < partition.local_log_start_offset() {
-            // Nothing is fetched from the archive for this.
-            OffsetContent::Record(partition.written_ms(offset).await.ok()?)
-        } else {
-            match read_content(partition, offset, 1).await? {
-                // Compaction may have emptied many batches in a row.
-                OffsetContent::Gap { .. } => read_content(partition, offset, GAP_READ_BYTES).await?,
-                record @ OffsetContent::Record(_) => record,
-            }
-        };
-        let mut written = self.lags.written.lock();
-        if written.len() >= REMEMBERED {
-            written.clear();
-        }
-        written.insert(at, found);
-        Some(found)
-    }
-
-    /// The unread records that retention deletes soon. "Soon" is at most a quarter of the retention time, so that groups that
-    /// read in time never cause a warning.
-    fn expiring(
-        &self,
-        partition: &LivePartition,
-        offset: i64,
-        written_ms: Option<i64>,
-    ) -> Option<ExpiringRecords> {
-        let image = self.context.metadata.image();
-        let retention = self.context.retention(image.topic_by_id(&partition.topic())?);
-        let ahead = i64::try_from((retention.ms? / 4).min(AHEAD_MS)).ok()?;
-        let found =
-            partition.expiring_since(offset, written_ms, retention, now_ms().saturating_add(ahead))?;
-        Some(ExpiringRecords { records: found.records, at_ms: found.at_ms })
-    }
-
     /// How far the groups that this node coordinates are behind, as of a moment ago. If the leaders take
     /// longer than `max_wait`, this returns the previous answer, or `None` if there is none; the new answer
     /// is kept for the next caller.
@@ -281,19 +165,6 @@ impl ConsumerGroups {
     }
 }
 
-async fn read_content(
-    partition: &Arc<LivePartition>,
-    offset: i64,
-    max_bytes: usize,
-) -> Option<OffsetContent> {
-    let bytes = partition.read(offset, max_bytes, true).await.ok()?.pieces.concat();
-    let headers = || batches(&bytes).flatten().map(|(header, _)| header);
-    Some(match headers().take_while(|header| header.is_control() || header.count == 0).last() {
-        Some(last) => OffsetContent::Gap { end: last.base_offset + i64::from(last.offsets().ok()?) },
-        None => OffsetContent::Record(headers().next()?.write_time()),
-    })
-}
-
 fn lags_of(
     report: &GroupReport,
     partitions: &[GroupPartition],
@@ -361,7 +232,8 @@ fn topic_lag(group: &str, name: &str, partitions: &[&GroupPartition]) -> TopicLa
         topic.records = topic.records.zip(partition.lag).map(|(sum, lag)| sum.saturating_add(lag));
         topic.first_unread_ms =
             [topic.first_unread_ms, partition.first_unread_ms].into_iter().flatten().min();
-        topic.is_partial |= partition.lag.is_some_and(|lag| lag > 0) && partition.first_unread_ms.is_none();
+        topic.is_partial |= partition.lag.is_some_and(|lag| lag > partition.held.unwrap_or(0))
+            && partition.first_unread_ms.is_none();
         if let Some(more) = partition.expiring {
             let known = topic.expiring.unwrap_or(ExpiringRecords { records: 0, at_ms: i64::MAX });
             let records = known.records.saturating_add(more.records);
@@ -419,13 +291,10 @@ mod tests {
         GroupPartition {
             topic: topic.into(),
             partition,
-            committed: 0,
             high_watermark: lag,
             lag,
             first_unread_ms,
-            committed_since_ms: None,
-            expiring: None,
-            member_id: None,
+            ..GroupPartition::default()
         }
     }
 

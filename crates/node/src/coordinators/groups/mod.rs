@@ -5,10 +5,11 @@
 //! - [`restore`], [`linked`]: offsets from a backup or a link; [`share`]: share groups at their coordinator;
 //! - [`offset_changes`], [`offset_deletion`]: operators' changes of offsets; [`revisions`]: their execution at the coordinator;
 //! - [`lags`]: how far they are behind; [`share_ops`]: share groups for operators; [`configs`]: changes of their settings;
-//! - [`assessments`]: why their consumers do not advance;
+//! - [`backlog`]: the records that they will receive; [`assessments`]: why their consumers do not advance;
 //! - [`events`]: evictions, expired offsets and unread records; [`readers`]: the groups that are at an offset.
 
 mod assessments;
+mod backlog;
 mod bounds;
 mod configs;
 mod events;
@@ -53,10 +54,10 @@ use chronik_kafka::backend::Identity;
 use chronik_kafka::{ShareSessions, Traffic};
 use chronik_metadata::CONSUMER_OFFSETS;
 
+pub use backlog::{GroupRange, RecordCount};
 pub use events::GroupWatcher;
 use lags::Lags;
 pub use lags::{TopicLag, TopicLags, USABLE, expiring, share_findings, stuck_groups};
-pub use offsets::unread;
 pub use share_ops::UNATTENDED_POLL_INTERVAL;
 
 /// The service for consumer groups: this node's coordinator, and the way to the others.
@@ -73,6 +74,7 @@ pub struct ConsumerGroups {
     /// Coordinates the groups whose partition of `__consumer_offsets` this node leads.
     pub coordinator: Coordinator<StateTopic>,
     lags: Lags,
+    recent_levels: backlog::RecentLevels,
     quiet_times: share_ops::QuietTimes,
     /// The last failure to write dead letters, by partition and group.
     pub dead_letter_errors: Arc<DeadLetterErrors>,
@@ -118,6 +120,7 @@ impl ConsumerGroups {
             traffic,
             coordinator,
             lags: Lags::default(),
+            recent_levels: backlog::RecentLevels::default(),
             quiet_times: share_ops::QuietTimes::default(),
             dead_letter_errors: Arc::default(),
             changing_offsets: tokio::sync::Mutex::default(),

@@ -14,11 +14,11 @@ use chronik_history::{Consequences, ExactChange};
 use chronik_metadata::{CONSUMER_OFFSETS, MetadataImage};
 use chronik_util::units::count;
 
-use super::offsets::{Bounds, unread};
+use super::offsets::Bounds;
 use super::queries::{UNTIL_READY, require_empty};
 use super::requests::{Delete, FetchOffsets, Offsets, RevertOffsets, SetStartOffsets};
 use super::revisions::{ChangedOffset, Offset, OffsetsCall, OffsetsReply};
-use super::{ConsumerGroups, visible};
+use super::{ConsumerGroups, GroupRange, RecordCount, visible};
 use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, already_undone, conflict, invalid, leaderless, shortened, topic_named, topic_replaced,
@@ -124,17 +124,22 @@ impl ConsumerGroups {
             .collect();
         let bounds =
             self.bounds_of(&image, offsets.iter().map(|(topic, p, ..)| (topic.as_str(), *p)).collect()).await;
-        let mut changes = Vec::with_capacity(offsets.len());
+        let (mut changes, mut starts) =
+            (Vec::with_capacity(offsets.len()), Vec::with_capacity(offsets.len()));
         for (topic, partition, to, _) in &offsets {
             let at = (topic.as_str(), *partition);
             let from = committed.get(&at).copied();
-            let skipped = match (from.filter(|from| from < to), bounds.get(&at)) {
-                (None, _) => 0,
-                (Some(from), Some(bounds)) => unread(from, bounds.log_start, *to),
+            let start = match (from.filter(|from| from < to), bounds.get(&at)) {
+                (None, _) => *to,
+                (Some(from), Some(bounds)) => bounds.after(from).start,
                 (Some(_), None) => return Err(leaderless(&format!("{topic}-{partition}"))),
             };
             let (topic, partition, to) = (topic.clone(), *partition, *to);
-            changes.push(OffsetChange { topic, partition, from, to, skipped, out_of_range: None });
+            changes.push(OffsetChange { topic, partition, from, to, ..OffsetChange::default() });
+            starts.push(start);
+        }
+        if let Some(report) = &existing {
+            self.count_skipped(report, &mut changes, starts).await;
         }
         if !dry_run {
             let is_share_group = existing.as_ref().map_or(finished.is_some(), |report| report.is_share_group);
@@ -197,7 +202,7 @@ impl ConsumerGroups {
         {
             return Err(topic_replaced(&image, &gone.topic));
         }
-        self.find_group(group, UNTIL_READY).await?;
+        let report = self.find_group(group, UNTIL_READY).await?.unwrap_or_default();
         let request = RevertOffsets { revision: revision.clone(), dry_run };
         let reverted = match self.change_group(group, request, caller).await? {
             Ok(reverted) if reverted.topics.is_empty() => {
@@ -219,7 +224,7 @@ impl ConsumerGroups {
             old: Some(offset_text(old)),
             new: Some(offset_text(new)),
         });
-        let (changes, warnings) = (changes.collect(), self.warnings(&image, &reverted).await);
+        let (changes, warnings) = (changes.collect(), self.warnings(&image, &report, &reverted).await);
         if !dry_run {
             consequences.add_exact(ExactChange::Offsets(reverted));
         }
@@ -227,21 +232,36 @@ impl ConsumerGroups {
     }
 
     /// What the group will not read after a change of its offsets.
-    async fn warnings(&self, image: &MetadataImage, revision: &OffsetsRevision) -> Vec<String> {
+    async fn warnings(
+        &self,
+        image: &MetadataImage,
+        report: &GroupReport,
+        revision: &OffsetsRevision,
+    ) -> Vec<String> {
         let bounds =
             self.bounds_of(image, revision.offsets().map(|(topic, p, ..)| (topic, p)).collect()).await;
-        let (mut skipped, mut deleted, mut unknown) = (0_i64, 0, 0);
+        let (mut ranges, mut deleted, mut unknown) = (Vec::new(), 0, 0);
         for (topic, partition, old, new) in revision.offsets() {
             let Some((to, _)) = new else { continue };
             unknown += u64::from(!bounds.contains_key(&(topic, partition)));
             let log_start = bounds.get(&(topic, partition)).map_or(0, |bounds| bounds.log_start);
-            skipped = skipped.saturating_add(old.map_or(0, |(from, _)| unread(*from, log_start, *to)));
+            ranges.extend(old.map(|(from, _)| GroupRange {
+                report,
+                topic,
+                partition,
+                offsets: log_start.max(*from)..*to,
+            }));
             deleted += u64::from(*to < log_start);
         }
-        let mut warnings = Vec::new();
-        if skipped > 0 {
+        let (mut warnings, mut skipped) = (Vec::new(), RecordCount::default());
+        for of_partition in self.count_unread(&ranges).await {
+            skipped += of_partition;
+        }
+        if skipped.records > 0 {
+            let (bound, records) =
+                (if skipped.is_upper_bound { "up to " } else { "" }, skipped.records.unsigned_abs());
             warnings
-                .push(format!("The group skips {} that it has not read.", count(skipped as u64, "record")));
+                .push(format!("The group skips {bound}{} that it has not read.", count(records, "record")));
         }
         if deleted > 0 {
             let partitions = count(deleted, "partition");

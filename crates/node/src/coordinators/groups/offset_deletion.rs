@@ -1,12 +1,13 @@
 //! Deletes the committed offsets of a group in one topic for an operator, under the rules of Kafka's `OffsetDelete`.
 
+use std::collections::BTreeMap;
+
 use chronik_admin_types::ErrorCode::{GroupSubscribed, NothingCommitted};
 use chronik_admin_types::v1::{DeleteOffsetsRequest, DeletedOffset, DeletedOffsets};
 use chronik_history::{Consequences, ExactChange};
 
-use super::ConsumerGroups;
-use super::offsets::unread;
 use super::requests::DeleteTopicOffsets;
+use super::{ConsumerGroups, GroupRange};
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, shortened, topic_named};
 
@@ -28,6 +29,13 @@ impl ConsumerGroups {
         // The leaders are queried first, so that no delay separates the change from its audit entry.
         let partitions = report.offsets.iter().filter(|at| at.0 == topic).map(|at| (at.0.as_str(), at.1));
         let bounds = self.bounds_of(&image, partitions.collect()).await;
+        let ranges = report.offsets.iter().filter_map(|(topic, partition, committed)| {
+            let offsets = bounds.get(&(topic.as_str(), *partition))?.after(*committed);
+            Some(GroupRange { report: &report, topic, partition: *partition, offsets })
+        });
+        let ranges: Vec<_> = ranges.collect();
+        let counts = self.count_unread(&ranges).await;
+        let lags: BTreeMap<_, _> = ranges.iter().map(|range| range.partition).zip(counts).collect();
         let request = DeleteTopicOffsets { group: group.clone(), topic: topic.clone(), dry_run };
         let revision = match self.change_group(&group, request, caller).await? {
             Some(revision) if revision.topics.is_empty() => {
@@ -42,11 +50,10 @@ impl ConsumerGroups {
                 return Err(conflict(GroupSubscribed, detail, remedy));
             }
         };
-        let offsets = revision.offsets().filter_map(|(topic, partition, old, _)| {
-            let committed = old?.0;
-            let lag =
-                bounds.get(&(topic, partition)).map(|it| unread(committed, it.log_start, it.high_watermark));
-            Some(DeletedOffset { partition, committed, lag })
+        let offsets = revision.offsets().filter_map(|(_, partition, old, _)| {
+            let (committed, lag) = (old?.0, lags.get(&partition));
+            let is_upper_bound = lag.is_some_and(|lag| lag.is_upper_bound);
+            Some(DeletedOffset { partition, committed, lag: lag.map(|lag| lag.records), is_upper_bound })
         });
         let offsets = offsets.collect();
         if !dry_run {

@@ -2,6 +2,8 @@
 //!
 //! Must never: invent a lag or an offset where the log's bounds are not known.
 
+use std::ops::Range;
+
 use chronik_admin_types::v1::{GroupPartition, ResetTo};
 use chronik_status::consumers::{STUCK_MS, waiting_since_ms};
 
@@ -14,6 +16,11 @@ pub struct Bounds {
 }
 
 impl Bounds {
+    /// The offsets of the log from a committed one on.
+    pub(crate) fn after(self, committed: i64) -> Range<i64> {
+        self.clamp(committed)..self.high_watermark
+    }
+
     fn clamp(self, offset: i64) -> i64 {
         offset.clamp(self.log_start, self.high_watermark.max(self.log_start))
     }
@@ -46,11 +53,6 @@ pub(crate) fn destination(
     Some(Destination { offset, out_of_range: Some(requested).filter(|requested| *requested != offset) })
 }
 
-/// The records between the log start and `until` that are not consumed yet.
-pub fn unread(committed: i64, log_start: i64, until: i64) -> i64 {
-    until.saturating_sub(committed.max(log_start)).max(0)
-}
-
 /// The lag of all partitions together, and the largest lag of one partition. Both are `None` if the lag of any partition is not
 /// known: a sum without it would look better than things are.
 pub(crate) fn lags(partitions: &[GroupPartition]) -> (Option<i64>, Option<i64>) {
@@ -80,17 +82,7 @@ mod tests {
     const BOUNDS: Bounds = Bounds { log_start: 10, high_watermark: 100 };
 
     fn partition(lag: Option<i64>) -> GroupPartition {
-        GroupPartition {
-            topic: "t".into(),
-            partition: 0,
-            committed: 0,
-            high_watermark: lag,
-            lag,
-            first_unread_ms: None,
-            committed_since_ms: None,
-            expiring: None,
-            member_id: None,
-        }
+        GroupPartition { topic: "t".into(), high_watermark: lag, lag, ..GroupPartition::default() }
     }
 
     #[test]
@@ -132,7 +124,7 @@ mod tests {
 
     #[test]
     fn what_was_deleted_before_is_not_unread() {
-        assert_eq!((unread(5, 10, 30), unread(20, 10, 30), unread(40, 10, 30)), (20, 10, 0));
+        assert_eq!([5, 20, 140].map(|committed| BOUNDS.after(committed)), [10..100, 20..100, 100..100]);
     }
 
     #[test]
@@ -158,8 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn lag_is_never_negative_and_never_a_guess() {
-        assert_eq!((unread(3, 0, 10), unread(10, 0, 3)), (7, 0));
+    fn lag_is_never_a_guess() {
         assert_eq!(lags(&[partition(Some(3)), partition(Some(9))]), (Some(12), Some(9)));
         assert_eq!(lags(&[partition(Some(3)), partition(None)]), (None, None));
         assert_eq!(lags(&[]), (None, None));

@@ -6,7 +6,8 @@ use std::collections::{BTreeSet, HashMap};
 
 use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
-    GroupInfo, GroupList, GroupMember, GroupPartition, GroupSummary, MemberTasks, StreamsDetail, Subtopology,
+    GroupInfo, GroupList, GroupMember, GroupPartition, GroupSummary, IsolationLevel, MemberTasks,
+    StreamsDetail, Subtopology,
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
@@ -16,8 +17,9 @@ use chronik_status::consumers::{Assessment, Gravity};
 use chronik_util::nearest;
 
 use super::assessments::{find_stuck, unpaused};
+use super::backlog::Unread;
 use super::bounds::PartitionStates;
-use super::offsets::{lags, stuck_on, unread};
+use super::offsets::{lags, stuck_on};
 use super::queries::no_coordinator;
 use super::requests::ListIn;
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
@@ -137,6 +139,7 @@ impl ConsumerGroups {
             diagnoses,
             observations,
             hidden_partitions,
+            isolation_level: states.levels.get(group).copied(),
             ..GroupInfo::new(summary)
         })
     }
@@ -196,6 +199,9 @@ fn partitions(
     let assigned = report.members.iter().flat_map(|m| m.assignment.iter().map(|at| (at, &m.member_id)));
     let readers: HashMap<(&str, i32), &String> =
         assigned.map(|((topic, partition), member)| ((topic.as_str(), *partition), member)).collect();
+    let level = states.levels.get(&report.group).copied();
+    // The backlog of a share group includes all records that wait, for whatever reason.
+    let omits_held = level == Some(IsolationLevel::ReadCommitted) && shares.is_none();
     let shown = report.offsets.iter().enumerate().map(|(index, (topic, partition, committed))| {
         let group = image.group_of(topic, *partition);
         let bounds = group.and_then(|group| states.bounds.get(&group));
@@ -203,20 +209,30 @@ fn partitions(
         // A group without members that has already lost records will not read the next ones either: no warning is needed.
         let is_abandoned = report.members.is_empty() && bounds.is_some_and(|b| *committed < b.log_start);
         let found = group.and_then(|group| states.unread.get(&(group, *committed)));
-        let markers = found.map_or(0, |found| found.markers);
+        let backlog = found.map(|found| found.backlog(level)).unwrap_or_default();
+        let lag = bounds.map(|bounds| {
+            let offsets = bounds.high_watermark - bounds.after(*committed).start;
+            let held = if omits_held { backlog.held } else { 0 };
+            // The log may have grown between the two requests.
+            (backlog.records(offsets) - held).min(offsets)
+        });
+        let omits_aborted = level != Some(IsolationLevel::ReadUncommitted);
         let position = GroupPartition {
             topic: topic.clone(),
             partition: *partition,
             committed: *committed,
             high_watermark,
-            lag: bounds.map(|b| unread(*committed, b.log_start, b.high_watermark - markers)),
-            first_unread_ms: found.and_then(|found| found.written_ms),
+            lag,
+            is_upper_bound: lag > Some(0) && !found.is_some_and(Unread::is_exact),
+            aborted: found.map(Unread::aborted).filter(|aborted| omits_aborted && *aborted > 0),
+            held: Some(backlog.held).filter(|held| *held > 0),
+            first_unread_ms: backlog.written_ms,
             committed_since_ms: report.since_ms.get(index).copied(),
-            expiring: found.and_then(|found| found.expiring).filter(|_| !is_abandoned),
+            expiring: backlog.expiring.filter(|_| !is_abandoned),
             member_id: readers.get(&(topic.as_str(), *partition)).map(ToString::to_string),
         };
         match shares {
-            Some(shares) => shares.refine(position, markers),
+            Some(shares) => shares.refine(position, backlog.markers),
             None => position,
         }
     });

@@ -12,7 +12,7 @@ use chronik_vitals::{ConsumerConnection, ConsumerSelection};
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
 
-use super::lags;
+use super::backlog;
 use super::revisions::{ChangedOffset, Offset, OffsetsCall, OffsetsReply};
 use super::share_ops::{ShareReply, ShareTask};
 use super::steering::SteeringCall;
@@ -99,7 +99,7 @@ requests! {
     /// Like `Bounds`, as far as the node can confirm that it leads.
     ConfirmedBounds(Vec<GroupId>) -> Bounds(bounds: Vec<(GroupId, i64, i64)>);
     /// What there is to read from these offsets on, in these partitions, as far as the node leads them.
-    Unread(Vec<(GroupId, i64)>) -> Unread(unread: Vec<lags::Unread>);
+    Unread(Vec<(GroupId, i64)>) -> Unread(unread: Vec<backlog::Unread>);
     /// The groups that these positions select, and which of these partitions of `__consumer_offsets` the response covers.
     Readers(Vec<GroupId>, Vec<Position>) -> Readers(readers: Vec<Reader>, led: Vec<GroupId>);
     /// Read or change share groups in the partitions that the node leads.
@@ -192,7 +192,7 @@ pub enum GroupReply {
     /// The log start offset and the high watermark of each partition that the node leads.
     Bounds(Vec<(GroupId, i64, i64)>),
     /// The records that remain to be read from each requested offset.
-    Unread(Vec<lags::Unread>),
+    Unread(Vec<backlog::Unread>),
     /// The selected groups, and the partitions of `__consumer_offsets` that the list covers.
     Readers(Vec<Reader>, Vec<GroupId>),
     /// The result of each [`ShareTask`], with the task's index.

@@ -5,13 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_admin_types::ErrorCode::{InvalidRequest, Leaderless, NothingCommitted};
 use chronik_admin_types::v1::{OffsetChange, OffsetsReport, ResetOffsetsRequest, ResetTo};
 use chronik_cluster::calls::Timeouts;
+use chronik_coordinator::GroupReport;
 use chronik_history::Consequences;
 use chronik_kafka::backend::{OffsetQuery, OffsetSpec};
 use chronik_metadata::MetadataImage;
 use chronik_raft::GroupId;
 
-use super::ConsumerGroups;
-use super::offsets::{Destination, destination, unread};
+use super::offsets::{Destination, destination};
+use super::{ConsumerGroups, GroupRange};
 use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, topic_named, unavailable,
@@ -30,8 +31,8 @@ impl ConsumerGroups {
         let existing = self
             .offsets_to_replace(&group, request.topics.is_some(), request.topics.as_deref(), caller)
             .await?;
-        let committed = existing.as_ref().map_or(&[][..], |report| &report.offsets);
-        let changes = self.plan_reset(&group, committed, &request, caller).await?;
+        let new = GroupReport { group: group.clone(), ..GroupReport::default() };
+        let changes = self.plan_reset(existing.as_ref().unwrap_or(&new), &request, caller).await?;
         if !request.dry_run && !changes.is_empty() {
             let offsets =
                 changes.iter().map(|c| (c.topic.clone(), c.partition, c.to, String::new())).collect();
@@ -52,18 +53,17 @@ impl ConsumerGroups {
         })
     }
 
-    /// Returns where a reset takes the offsets of a group that has committed these.
+    /// Returns where a reset takes the offsets of a group.
     pub(super) async fn plan_reset(
         &self,
-        group: &str,
-        committed: &[(String, i32, i64)],
+        report: &GroupReport,
         request: &ResetOffsetsRequest,
         caller: &Caller,
     ) -> Result<Vec<OffsetChange>, ServiceError> {
-        let (image, to) = (self.context.metadata.image(), request.to);
+        let (image, to, group) = (self.context.metadata.image(), request.to, &report.group);
         let selected = selection(
             &image,
-            committed,
+            &report.offsets,
             request.topics.as_deref(),
             request.partitions.as_deref(),
             to,
@@ -71,7 +71,8 @@ impl ConsumerGroups {
         )?;
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
-        let mut changes = Vec::with_capacity(selected.len());
+        let (mut changes, mut starts) =
+            (Vec::with_capacity(selected.len()), Vec::with_capacity(selected.len()));
         let (image, bounds) = (&image, &bounds);
         let found = chronik_util::concurrently(selected, |one| async move {
             let found = match to {
@@ -90,16 +91,35 @@ impl ConsumerGroups {
                 let detail = format!("group '{group}' has no committed offset for {name} to shift");
                 return Err(conflict(NothingCommitted, detail, "reset it to earliest, latest or an offset"));
             };
+            starts.push(one.committed.map_or(offset, |committed| known.after(committed).start));
             changes.push(OffsetChange {
                 topic: one.topic,
                 partition: one.partition,
                 from: one.committed,
                 to: offset,
-                skipped: one.committed.map_or(0, |committed| unread(committed, known.log_start, offset)),
                 out_of_range,
+                ..OffsetChange::default()
             });
         }
+        self.count_skipped(report, &mut changes, starts).await;
         Ok(changes)
+    }
+
+    /// Fills in the records that each change skips. `starts` has the first offset of each that is unread and in the log.
+    pub(super) async fn count_skipped(
+        &self,
+        report: &GroupReport,
+        changes: &mut [OffsetChange],
+        starts: Vec<i64>,
+    ) {
+        let ranges = changes.iter().zip(starts).map(|(OffsetChange { topic, partition, to, .. }, start)| {
+            GroupRange { report, topic, partition: *partition, offsets: start..*to }
+        });
+        let ranges: Vec<_> = ranges.collect();
+        let counts = self.count_unread(&ranges).await;
+        for (change, count) in changes.iter_mut().zip(counts) {
+            (change.skipped, change.is_upper_bound) = (count.records, count.is_upper_bound);
+        }
     }
 
     /// The offset of the first record at or after a time; nothing if there is none.

@@ -7,8 +7,8 @@ use chronik_admin_types::ErrorCode::{
     NothingToSkip, OffsetMoved, StreamsGroup, UnknownGroup, UnstableOffsets, UnsteerableClient,
 };
 use chronik_admin_types::v1::{
-    GroupPause, IsolationLevel, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
-    ReadRecordsRequest, ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
+    GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest, ResetOffsetsRequest,
+    ResetTo, SkipRecordsRequest,
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
@@ -25,7 +25,6 @@ use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
 };
-use crate::data::record_access::RecordAccess;
 
 /// A change that the coordinator of a running group makes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -142,7 +141,7 @@ impl ConsumerGroups {
             found => found?,
         };
         check_offsets_can_change(&report)?;
-        let changes = self.plan_reset(&group, &report.offsets, &request, caller).await?;
+        let changes = self.plan_reset(&report, &request, caller).await?;
         if !request.dry_run {
             self.apply(&report, &changes, matches!(request.to, ResetTo::ShiftBy(_)), caller, consequences)
                 .await?;
@@ -153,7 +152,6 @@ impl ConsumerGroups {
     /// Moves a group past records of one partition: by default, of the partition in which it is stuck.
     pub async fn skip(
         &self,
-        records: &RecordAccess,
         group: String,
         request: SkipRecordsRequest,
         caller: &Caller,
@@ -202,17 +200,17 @@ impl ConsumerGroups {
             }
             Some(through) => through,
             None => {
-                let mut next = first_record(records, &topic, partition, from, caller).await?;
+                let mut next = self.next_record(&report, (&topic, partition), from).await?;
                 if report.is_share_group && next != Some(from) {
                     next = self.resolve_gap(&group, (topic.clone(), partition), from, next, caller).await?;
                 }
-                next.ok_or_else(|| nothing("has no unread record".into()))?
+                next.ok_or_else(|| nothing("has no unread record that the group can receive now".into()))?
             }
         };
         let (topics, partitions, to) =
             (Some(vec![topic.clone()]), Some(vec![partition]), ResetTo::Offset(through.saturating_add(1)));
         let reset = ResetOffsetsRequest { topics, partitions, to, dry_run: request.dry_run, reason: None };
-        let mut changes = self.plan_reset(&group, &report.offsets, &reset, caller).await?;
+        let mut changes = self.plan_reset(&report, &reset, caller).await?;
         if changes.iter().any(|change| change.out_of_range.is_some()) {
             return Err(nothing(format!("has no offset {through}")));
         }
@@ -326,31 +324,6 @@ impl ConsumerGroups {
             }
             SteeringCall::SetOffsets(offsets) => self.coordinator.set_live_offsets(group, offsets).await,
         }
-    }
-}
-
-/// Returns the offset of the first record at or after `offset`. Transaction markers and compaction leave gaps.
-async fn first_record(
-    records: &RecordAccess,
-    topic: &str,
-    partition: i32,
-    mut offset: i64,
-    caller: &Caller,
-) -> Result<Option<i64>, ServiceError> {
-    loop {
-        let isolation = IsolationLevel::ReadUncommitted;
-        let request = ReadRecordsRequest {
-            partition,
-            offset,
-            max_records: Some(1),
-            isolation,
-            ..ReadRecordsRequest::default()
-        };
-        let page = records.read(topic, request, caller).await?;
-        if !page.records.is_empty() || page.next_offset <= offset {
-            return Ok(page.records.first().map(|record| record.offset));
-        }
-        offset = page.next_offset;
     }
 }
 

@@ -1,9 +1,8 @@
 //! The records that retention deletes after a change of the brokers' topic defaults, in all topics that inherit them.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use chronik_admin_types::v1::{Effect, GroupLoss};
+use chronik_admin_types::v1::Effect;
 use chronik_cluster::calls::{PeerError, Timeouts};
 use chronik_metadata::{BrokerId, Command, Topic, deletes_records, retention_bytes, retention_ms};
 use chronik_raft::GroupId;
@@ -55,19 +54,13 @@ impl TopicChanges {
         for (topic, loss) in losses.into_values().flatten() {
             by_topic.entry(topic).or_default().known.push(loss);
         }
-        let mut by_group: BTreeMap<String, i64> = BTreeMap::new();
+        let mut ranges = Vec::new();
         for (topic, losses) in by_topic {
             effect.records = effect.records.saturating_add(losses.records());
             effect.bytes = effect.bytes.saturating_add(losses.bytes());
-            for GroupLoss { group, records } in
-                losses.of_groups(&topic, reports.iter().map(|(_, report)| report))
-            {
-                let sum = by_group.entry(group).or_default();
-                *sum = sum.saturating_add(records);
-            }
+            ranges.extend(losses.ranges(&topic, reports.iter().map(|(_, report)| report)));
         }
-        effect.groups = by_group.into_iter().map(|(group, records)| GroupLoss { group, records }).collect();
-        effect.groups.sort_by_key(|loss| Reverse(loss.records));
+        effect.groups = self.group_losses(&ranges).await;
         Some(effect)
     }
 

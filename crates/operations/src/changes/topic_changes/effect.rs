@@ -26,7 +26,7 @@ use chronik_metadata::Topic;
 use chronik_node::base::caller::Caller;
 use chronik_node::base::context::groups_of;
 use chronik_node::base::errors::{ServiceError, topic_named};
-use chronik_node::coordinators::groups::unread;
+use chronik_node::coordinators::groups::{GroupRange, RecordCount};
 
 /// The records of a topic that are deleted.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -51,13 +51,42 @@ impl Losses {
         self.known.iter().fold(0, |sum, loss| loss.forfeited.saturating_add(sum))
     }
 
+    /// The deleted offsets of a topic that each of these groups has not committed.
+    pub(super) fn ranges<'r>(
+        &self,
+        topic: &str,
+        groups: impl IntoIterator<Item = &'r GroupReport>,
+    ) -> Vec<GroupRange<'r>> {
+        let losses: BTreeMap<i32, &Loss> = self.known.iter().map(|loss| (loss.partition, loss)).collect();
+        let mut ranges = Vec::new();
+        for report in groups {
+            for (topic, partition, committed) in report.offsets.iter().filter(|(read, ..)| read == topic) {
+                let deleted = losses.get(partition).map(|loss| loss.log_start.max(*committed)..loss.until);
+                if let Some(offsets) = deleted.filter(|offsets| !offsets.is_empty()) {
+                    ranges.push(GroupRange { report, topic, partition: *partition, offsets });
+                }
+            }
+        }
+        ranges
+    }
+}
+
+impl TopicChanges {
     /// The effect of these losses on the dependants of the topic.
-    pub(super) fn effect(&self, topic: &Topic, lookup: &Lookup, caller: &Caller) -> Effect {
+    pub(super) async fn effect_of(
+        &self,
+        losses: &Losses,
+        topic: &Topic,
+        lookup: &Lookup,
+        caller: &Caller,
+    ) -> Effect {
+        let ranges = losses.ranges(&topic.name, &lookup.groups);
+        let groups = self.group_losses(&ranges).await;
         let mut effect = Effect {
-            records: self.records(),
-            bytes: self.bytes(),
-            groups: self.of_groups(&topic.name, &lookup.groups),
-            unknown_partitions: self.unknown.clone(),
+            records: losses.records(),
+            bytes: losses.bytes(),
+            groups,
+            unknown_partitions: losses.unknown.clone(),
             clients: lookup.topic_clients(topic),
             missing_nodes: lookup.missing_nodes.clone(),
         };
@@ -65,34 +94,28 @@ impl Losses {
         effect
     }
 
-    /// The groups that have not read all of the deleted records, the greatest loss first.
-    pub(super) fn of_groups<'r>(
-        &self,
-        topic: &str,
-        groups: impl IntoIterator<Item = &'r GroupReport>,
-    ) -> Vec<GroupLoss> {
-        let losses: BTreeMap<i32, &Loss> = self.known.iter().map(|loss| (loss.partition, loss)).collect();
-        let lost = |report: &GroupReport| {
-            let offsets = report.offsets.iter().filter(|(read, ..)| read == topic);
-            let each = offsets.filter_map(|(_, partition, committed)| {
-                let loss = losses.get(partition)?;
-                Some(unread(*committed, loss.log_start, loss.until))
-            });
-            each.fold(0, i64::saturating_add)
-        };
-        let losses = groups.into_iter().map(|r| GroupLoss { group: r.group.clone(), records: lost(r) });
-        let mut losses: Vec<GroupLoss> = losses.filter(|loss| loss.records > 0).collect();
-        losses.sort_by(|a, b| (Reverse(a.records), &a.group).cmp(&(Reverse(b.records), &b.group)));
+    /// The groups that would receive records from these ranges, the greatest loss first.
+    pub(super) async fn group_losses(&self, ranges: &[GroupRange<'_>]) -> Vec<GroupLoss> {
+        let counts = self.consumer_groups.count_unread(ranges).await;
+        let mut by_group = BTreeMap::<&str, RecordCount>::new();
+        for (range, count) in ranges.iter().zip(counts).filter(|(_, count)| count.records > 0) {
+            *by_group.entry(&range.report.group).or_default() += count;
+        }
+        let losses = by_group.into_iter().map(|(group, RecordCount { records, is_upper_bound })| GroupLoss {
+            group: group.to_owned(),
+            records,
+            is_upper_bound,
+        });
+        let mut losses: Vec<_> = losses.collect();
+        losses.sort_by_key(|loss| Reverse(loss.records));
         losses
     }
-}
 
-impl TopicChanges {
     /// The effect of a change that deletes the records in `going`, and otherwise leaves the topic as it is.
     pub(crate) async fn effect(&self, topic: &Topic, going: Option<Removal>, caller: &Caller) -> Effect {
         let losses = OptionFuture::from(going.map(|going| self.losses(topic, going)));
         let (losses, lookup) = tokio::join!(losses, self.dependants_of(TopicChange::none(topic), caller));
-        losses.unwrap_or_default().effect(topic, &lookup, caller)
+        self.effect_of(&losses.unwrap_or_default(), topic, &lookup, caller).await
     }
 
     /// The lookup behind every preview of one topic.
@@ -219,11 +242,11 @@ mod tests {
             group("behind", &[("orders", 0, 90), ("orders", 1, 0), ("orders", 2, 0), ("payments", 0, 0)]),
             group("far behind", &[("orders", 0, 0)]),
         ];
-        let lost = losses.of_groups("orders", &groups);
-        let by_group: Vec<_> = lost.iter().map(|loss| (loss.group.as_str(), loss.records)).collect();
+        let ranges = losses.ranges("orders", &groups);
+        let by_group: Vec<_> = ranges.into_iter().map(|it| (it.report.group.as_str(), it.offsets)).collect();
         assert_eq!(
             by_group,
-            [("far behind", 90), ("behind", 60)],
+            [("behind", 90..100), ("behind", 0..50), ("far behind", 10..100)],
             "what was deleted before is not lost again"
         );
     }

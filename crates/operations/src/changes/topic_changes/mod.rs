@@ -139,8 +139,11 @@ impl TopicChanges {
                 self.dependants_of(change, caller)
             );
             let expired = expired.unwrap_or_default();
-            let (expected, forfeited) = (expired.effect(before, &lookup, caller), expired.forfeited());
-            message.extend(compactable.map(|all| compactable_text(&all.effect(before, &lookup, caller))));
+            let (expected, forfeited) =
+                (self.effect_of(&expired, before, &lookup, caller).await, expired.forfeited());
+            if let Some(all) = compactable {
+                message += &compactable_text(&self.effect_of(&all, before, &lookup, caller).await);
+            }
             if keeps_other {
                 message += &expired_text(&expected);
             }
@@ -181,7 +184,7 @@ impl TopicChanges {
                 self.losses(found, Removal::All),
                 self.dependants_of(TopicChange::deletion(found), caller)
             );
-            let effect = losses.effect(found, &lookup, caller);
+            let effect = self.effect_of(&losses, found, &lookup, caller).await;
             let records = format!("{} ({})", records(effect.records), bytes(effect.bytes));
             let extent = extent_text(&records, partitions, effect.unknown_partitions.len());
             (Some(effect), extent + &lookup.warning())

@@ -96,12 +96,14 @@ impl GroupWatcher {
         }
     }
 
-    /// The offset of the first record from `start` on, if it is before `end`. Only a leader can rule out markers.
+    /// The offset of the first record from `start` on, if it is before `end`. Only a leader can rule out markers
+    /// and aborted records.
     async fn first_record(&self, partition: GroupId, start: i64, end: i64) -> Option<i64> {
         if start >= end {
             return None;
         }
-        let markers = self.groups.unread_here(&[(partition, start)]).await.first().map_or(0, |it| it.markers);
+        let unread = self.groups.unread_here(&[(partition, start)]).await;
+        let markers = unread.first().map_or(0, |it| it.backlog(None).markers);
         Some(start + markers).filter(|first| *first < end)
     }
 }

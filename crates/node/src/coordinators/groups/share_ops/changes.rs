@@ -245,7 +245,7 @@ impl ConsumerGroups {
         report.added_partitions.clear();
         self.check_not_restoring(&report.share_partitions, caller)?;
         self.add_start_offsets(&mut report, None).await?;
-        let mut changes = self.plan_reset(&report.group, &report.offsets, &request, caller).await?;
+        let mut changes = self.plan_reset(&report, &request, caller).await?;
         changes.retain(|it| report.share_partitions.binary_search(&(it.topic.clone(), it.partition)).is_ok());
         if !request.dry_run {
             let (mut partitions, mut actions) = (Vec::new(), Vec::new());

@@ -11,8 +11,9 @@ use chronik_admin_types::v1::{DiscardFilter, InFlightRecords, InFlightState, Sha
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::ShareSettings;
+use chronik_log::gaps::Gaps;
 use chronik_log::share::{
-    Cause, DeliveryState, Discarded, GapIndex, InFlight, OffsetOutcomes, OffsetRedelivery, ShareView,
+    Cause, DeliveryState, Discarded, InFlight, OffsetOutcomes, OffsetRedelivery, ShareView,
 };
 use chronik_partition::LivePartition;
 use chronik_raft::GroupId;
@@ -311,7 +312,7 @@ impl LedShare {
     }
 
     /// See [`LivePartition::with_gaps`].
-    pub(super) async fn with_gaps<T>(&self, ranges: &[Range<i64>], query: impl FnOnce(&GapIndex) -> T) -> T {
+    pub(super) async fn with_gaps<T>(&self, ranges: &[Range<i64>], query: impl FnOnce(&Gaps) -> T) -> T {
         self.partition.with_gaps(ranges, self.settings.read_committed, self.deadline, query).await
     }
 
@@ -326,8 +327,7 @@ impl LedShare {
         if dry_run {
             return Some(self.count_records(&unfinished).await);
         }
-        let within =
-            |index: &GapIndex| ranges.iter().flat_map(|offsets| index.gaps(offsets.clone())).collect();
+        let within = |gaps: &Gaps| ranges.iter().flat_map(|offsets| gaps.within(offsets.clone())).collect();
         let gaps: Vec<_> = self.with_gaps(&unfinished, within).await;
         let omitted = if gaps.len() <= MAX_SKIPPED_GAPS { &gaps[..] } else { &[] };
         let skipped = self.partition.skip_share(&self.group, ranges, omitted).await.ok()?;

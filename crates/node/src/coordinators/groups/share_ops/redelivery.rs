@@ -3,7 +3,8 @@
 //! Must never: count an offset that is known to have no record as redelivered.
 
 use chronik_admin_types::v1::DiscardFilter;
-use chronik_log::share::{GapIndex, OffsetRedelivery};
+use chronik_log::gaps::Gaps;
+use chronik_log::share::OffsetRedelivery;
 
 use super::leader::{LedShare, ShareReply};
 use super::ranges;
@@ -20,8 +21,7 @@ impl LedShare {
         if !dry_run && !offsets.is_empty() {
             offsets = self.partition.redeliver_share(&self.group, &offsets).await.ok()?;
         }
-        let count =
-            |gaps: &GapIndex| [&requested, &offsets].map(|ranges| gaps.records(ranges).unsigned_abs());
+        let count = |gaps: &Gaps| [&requested, &offsets].map(|ranges| gaps.records(ranges).unsigned_abs());
         let [existing, records] = self.with_gaps(&requested, count).await;
         Some(ShareReply::Redelivered {
             records,
@@ -41,8 +41,8 @@ impl LedShare {
         let in_log = request.offsets.iter().filter(|offset| view.log.contains(offset));
         let mut existing: Vec<_> = in_log.map(|offset| *offset..offset + 1).collect();
         existing.sort_by_key(|range| range.start);
-        let without_gaps = |gaps: &GapIndex| {
-            let records = existing.iter().filter(|range| gaps.gaps((*range).clone()).next().is_none());
+        let without_gaps = |gaps: &Gaps| {
+            let records = existing.iter().filter(|range| gaps.within((*range).clone()).next().is_none());
             records.map(|range| range.start).collect::<Vec<_>>()
         };
         let records = self.with_gaps(&existing, without_gaps).await;

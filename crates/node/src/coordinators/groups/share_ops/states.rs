@@ -14,8 +14,8 @@ use chronik_util::units::count;
 
 use super::leader::{Action, ShareReply, ShareStatus};
 use crate::base::errors::{ServiceError, leaderless};
-use crate::coordinators::groups::ConsumerGroups;
 use crate::coordinators::groups::offsets::stuck_on;
+use crate::coordinators::groups::{ConsumerGroups, GroupRange, RecordCount};
 
 /// The most ranges in flight in the description of a group. Its partitions get equal parts, and at least one.
 pub(crate) const MAX_IN_FLIGHT: usize = 4_000;
@@ -70,6 +70,24 @@ impl ConsumerGroups {
         max_in_flight: usize,
     ) -> Option<GroupShares> {
         self.gather_shares(vec![report], max_in_flight, Timeouts::DEFAULT).await.into_values().next()
+    }
+
+    /// Lowers the counts of share groups by the records in their ranges that they have finished. A group that has not fetched
+    /// a partition yet has no state there, so its count stays.
+    pub(crate) async fn omit_finished_records(&self, ranges: &[GroupRange<'_>], counts: &mut [RecordCount]) {
+        let (mut actions, mut affected) = (Vec::new(), Vec::new());
+        for (range, count) in ranges.iter().zip(counts) {
+            if range.report.is_share_group && count.records > 0 {
+                let action = Action::Skip { offsets: range.offsets.clone(), only: None, dry_run: true };
+                actions.push((range.report.group.as_str(), range.topic, range.partition, action));
+                affected.push(count);
+            }
+        }
+        for (count, reply) in affected.into_iter().zip(self.at_leaders(actions, Timeouts::ONCE).await) {
+            if let Some(ShareReply::Skipped(unfinished)) = reply {
+                count.records = count.records.min(unfinished as i64);
+            }
+        }
     }
 
     /// Adds a share group's start offsets to its report, or fails if one in these topics is unknown. Returns the number of
@@ -156,6 +174,7 @@ impl GroupShares {
         let lag = status.and_then(|status| unfinished(status).into_iter().chain(position.lag).min());
         GroupPartition {
             lag,
+            is_upper_bound: position.is_upper_bound && lag > Some(0),
             first_unread_ms: position.first_unread_ms.filter(|_| lag > Some(0)),
             expiring: position.expiring.filter(|_| lag > Some(0)).map(|mut expiring| {
                 expiring.records = expiring.records.min(lag.unwrap_or(0));

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// Every offset that a record can have.
-pub(super) const ALL: Range<i64> = 0..i64::MAX;
+pub(crate) const ALL: Range<i64> = 0..i64::MAX;
 
 /// The offsets in both ranges.
-pub(super) fn overlap(a: &Range<i64>, b: &Range<i64>) -> Range<i64> {
+pub(crate) fn overlap(a: &Range<i64>, b: &Range<i64>) -> Range<i64> {
     a.start.max(b.start)..a.end.min(b.end)
 }
 
 /// The number of offsets in a range.
-pub(super) fn length(offsets: &Range<i64>) -> i64 {
+pub(crate) fn length(offsets: &Range<i64>) -> i64 {
     offsets.end.saturating_sub(offsets.start).max(0)
 }
 
 /// Disjoint ranges. Adjacent ones with equal values are merged.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct RangeMap<V> {
+pub(crate) struct RangeMap<V> {
     /// The start and the value of each range, by its end.
     by_end: BTreeMap<i64, (i64, V)>,
 }
@@ -40,12 +40,12 @@ impl FromIterator<Range<i64>> for RangeMap<()> {
 }
 
 impl<V: Clone + PartialEq> RangeMap<V> {
-    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Range<i64>, &V)> + ExactSizeIterator {
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = (Range<i64>, &V)> + ExactSizeIterator {
         self.by_end.iter().map(|(end, (start, value))| (*start..*end, value))
     }
 
     /// The parts of the ranges that lie within `offsets`, in ascending order.
-    pub(super) fn within(&self, offsets: Range<i64>) -> impl Iterator<Item = (Range<i64>, &V)> {
+    pub(crate) fn within(&self, offsets: Range<i64>) -> impl Iterator<Item = (Range<i64>, &V)> {
         self.by_end
             .range(offsets.start.saturating_add(1)..)
             .map(move |(end, (start, value))| (overlap(&(*start..*end), &offsets), value))
@@ -53,12 +53,12 @@ impl<V: Clone + PartialEq> RangeMap<V> {
     }
 
     /// Like [`Self::within`], for a caller that changes the map meanwhile.
-    pub(super) fn cloned_within(&self, offsets: Range<i64>) -> Vec<(Range<i64>, V)> {
+    pub(crate) fn cloned_within(&self, offsets: Range<i64>) -> Vec<(Range<i64>, V)> {
         self.within(offsets).map(|(part, value)| (part, value.clone())).collect()
     }
 
     /// The parts of `offsets` that have no value, in ascending order.
-    pub(super) fn missing(&self, offsets: Range<i64>) -> impl Iterator<Item = Range<i64>> {
+    pub(crate) fn missing(&self, offsets: Range<i64>) -> impl Iterator<Item = Range<i64>> {
         let Range { mut start, end } = offsets;
         let present = self.within(offsets).map(|(part, _)| part).chain(std::iter::once(end..end));
         present
@@ -66,21 +66,21 @@ impl<V: Clone + PartialEq> RangeMap<V> {
             .filter(|it| !it.is_empty())
     }
 
-    pub(super) fn contains(&self, offset: i64) -> bool {
+    pub(crate) fn contains(&self, offset: i64) -> bool {
         self.first_from(offset) == Some(offset)
     }
 
     /// The first offset from `offset` on that has a value.
-    pub(super) fn first_from(&self, offset: i64) -> Option<i64> {
+    pub(crate) fn first_from(&self, offset: i64) -> Option<i64> {
         self.within(offset..i64::MAX).next().map(|(part, _)| part.start)
     }
 
     /// How many of these offsets have a value.
-    pub(super) fn count(&self, offsets: Range<i64>) -> i64 {
+    pub(crate) fn count(&self, offsets: Range<i64>) -> i64 {
         self.within(offsets).map(|(part, _)| length(&part)).sum()
     }
 
-    pub(super) fn remove(&mut self, offsets: Range<i64>) {
+    pub(crate) fn remove(&mut self, offsets: Range<i64>) {
         while !offsets.is_empty()
             && let Some((&end, &(start, _))) = self.by_end.range(offsets.start + 1..).next()
             && start < offsets.end
@@ -95,7 +95,7 @@ impl<V: Clone + PartialEq> RangeMap<V> {
         }
     }
 
-    pub(super) fn insert(&mut self, offsets: Range<i64>, value: V) {
+    pub(crate) fn insert(&mut self, offsets: Range<i64>, value: V) {
         if offsets.is_empty() {
             return;
         }
