@@ -46,7 +46,7 @@ pub(crate) struct GapIndexes {
 }
 
 struct Entry {
-    version: LogVersion,
+    version: ScanVersion,
     /// Whether a batch of a transaction was read. The state of a restored or promoted log has no producers that show this.
     has_transactions: bool,
     used: Instant,
@@ -56,7 +56,7 @@ struct Entry {
 
 /// The facts whose change can add gaps among offsets that were read.
 #[derive(Clone, Copy, Default)]
-struct LogVersion {
+struct ScanVersion {
     term: u64,
     /// The end of the prefix, and the progress of compaction.
     compacted: (i64, CleanedLog),
@@ -67,7 +67,7 @@ struct LogVersion {
 /// Consecutive batches, and the version of the log from before their read.
 #[derive(Default)]
 struct Scan {
-    version: LogVersion,
+    version: ScanVersion,
     batches: Vec<ScannedBatch>,
 }
 
@@ -155,7 +155,7 @@ impl LivePartition {
     /// Reads about `max_bytes` of these offsets. The disk returns whole entries, so the result has the later batches of the
     /// last entry too.
     async fn read_for_gaps(&self, offsets: Range<i64>, max_bytes: usize) -> Option<Scan> {
-        let (first, version) = (offsets.start, self.log_version());
+        let (first, version) = (offsets.start, self.scan_version());
         let prefix_end = version.compacted.0;
         let end = if first < prefix_end { prefix_end } else { version.high_watermark };
         let selection = Selection { offsets: first..end, max_bytes: usize::MAX, at_least_one: true };
@@ -181,9 +181,9 @@ impl LivePartition {
         });
     }
 
-    fn log_version(&self) -> LogVersion {
+    fn scan_version(&self) -> ScanVersion {
         let (cleaned, state) = (self.cleaned(), self.state.lock());
-        LogVersion {
+        ScanVersion {
             term: state.applied().term,
             compacted: (state.prefix().end(), cleaned),
             high_watermark: state.high_watermark(),
@@ -195,7 +195,7 @@ impl LivePartition {
         let now = Instant::now();
         self.node.gaps.drop_idle(now);
         let mut all = self.node.gaps.all.lock();
-        let version = self.log_version();
+        let version = self.scan_version();
         let new = || Entry {
             version,
             has_transactions: false,
