@@ -34,6 +34,7 @@ use crate::cache::Cache;
 use crate::json::Purpose;
 use crate::protobuf::local::LocalSchemas;
 pub use crate::protobuf::local::{MessageChoice, ProtoFiles};
+pub use crate::protobuf::prefix::Prefix;
 use crate::registry::Registry;
 pub use crate::registry::{Credentials, RegistryConfig, check_url};
 pub use crate::schema::Format;

@@ -118,7 +118,7 @@ impl TopArgs {
     fn options(self, call: &Call<'_>) -> Result<TopOptions, CommandError> {
         let decoder = match call.decoder(&self.registry, &self.proto) {
             // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
-            Err(error) if self.proto.files.is_empty() => {
+            Err(error) if self.proto.given().is_none() => {
                 call.note(&format!("Records are not decoded: {error}"));
                 None
             }

@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 
 use anyhow::{Result, bail};
-use chronik_schema::{Field, MessageChoice, ProtoFiles};
+use chronik_schema::{Field, MessageChoice, Prefix, ProtoFiles};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueHint};
+use strum::VariantNames;
 
 const HEADING: &str = "Local Protobuf schemas";
 
@@ -21,28 +23,30 @@ pub struct ProtoArgs {
     pub import_paths: Vec<PathBuf>,
 
     /// Message type of the values, such as shop.Order; needed if the file has several; may be repeated with topics
-    #[arg(id = "proto_message", long = "proto-message", value_name = "[TOPIC=]NAME", requires = "proto")]
+    #[arg(id = "proto_message", long = "proto-message", value_name = "[TOPIC=]NAME")]
     #[arg(value_parser = |text: &str| choice(text, Field::Value), help_heading = HEADING)]
     pub values: Vec<MessageChoice>,
 
     /// Message type of the keys; may be repeated with topics
-    #[arg(
-        id = "proto_key_message",
-        long = "proto-key-message",
-        value_name = "[TOPIC=]NAME",
-        requires = "proto"
-    )]
+    #[arg(id = "proto_key_message", long = "proto-key-message", value_name = "[TOPIC=]NAME")]
     #[arg(value_parser = |text: &str| choice(text, Field::Key), help_heading = HEADING)]
     pub keys: Vec<MessageChoice>,
+
+    /// What precedes each message; needed only if a record can be read in two ways
+    #[arg(id = "proto_prefix", long = "proto-prefix", value_name = "PREFIX", help_heading = HEADING)]
+    #[arg(value_parser = PossibleValuesParser::new(Prefix::VARIANTS).try_map(|name| name.parse::<Prefix>()))]
+    pub prefix: Option<Prefix>,
 }
 
 impl ProtoArgs {
-    /// Returns the files and types, or `None` if no file is given.
+    /// Returns the files and types, or `None` if none of these flags is given.
     pub(crate) fn given(&self) -> Option<ProtoFiles> {
-        (!self.files.is_empty()).then(|| ProtoFiles {
+        let messages = [&self.values[..], &self.keys].concat();
+        (!self.files.is_empty() || !messages.is_empty() || self.prefix.is_some()).then(|| ProtoFiles {
             files: self.files.clone(),
             import_paths: self.import_paths.clone(),
-            messages: [&self.values[..], &self.keys].concat(),
+            messages,
+            prefix: self.prefix,
         })
     }
 }

@@ -10,14 +10,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail};
 use chronik_util::text_file;
 use prost::Message;
-use prost_reflect::FileDescriptor;
 use prost_reflect::prost_types::{FileDescriptorProto, FileDescriptorSet};
+use prost_reflect::{DescriptorPool, FileDescriptor};
 
-use super::{Linker, is_built_in, parse_text};
+use super::{is_built_in, link, parse};
 
 /// The size of all files together.
 const MAX_BYTES: u64 = 16 << 20;
-/// The most files, including those in descriptor sets. Linking takes quadratic time in their number.
+/// The most files, including those in descriptor sets. It limits the recursion.
 const MAX_FILES: usize = 512;
 
 /// Where a file is.
@@ -34,49 +34,54 @@ struct Loader {
     directories: Vec<PathBuf>,
     /// The files of the descriptor sets, by name.
     sets: HashMap<String, FileDescriptorProto>,
-    linker: Linker,
+    files: Vec<link::File>,
     /// The files whose imports are being loaded.
     open: HashSet<Location>,
-    /// The index in the pool of each file that has been linked.
-    linked: HashMap<Location, usize>,
-    /// The first import that was not found, and the file that has it. It is an error only if a type is missing.
-    missing: Option<(String, String)>,
+    /// The position in `files` of each file that has been loaded.
+    loaded: HashMap<Location, usize>,
     remaining_bytes: u64,
 }
 
-/// Links the files. Returns the first of them; for a descriptor set, its last file.
-pub(super) fn load(paths: &[PathBuf], import_paths: &[PathBuf]) -> Result<FileDescriptor> {
+/// Links the files. Returns their types and the first of them; for a descriptor set, its last file.
+pub(super) fn load(
+    paths: &[PathBuf],
+    import_paths: &[PathBuf],
+) -> Result<(DescriptorPool, Option<FileDescriptor>)> {
     if let Some(path) = import_paths.iter().find(|path| !path.is_dir()) {
         bail!("--proto-path {} is not a directory; check the path", path.display());
     }
-    let own = paths.iter().filter_map(|path| path.parent()).map(Path::to_path_buf);
     let mut loader = Loader {
-        directories: import_paths.iter().cloned().chain(own).chain([PathBuf::new()]).collect(),
+        directories: Vec::new(),
         sets: HashMap::new(),
-        linker: Linker::new()?,
+        files: Vec::new(),
         open: HashSet::new(),
-        linked: HashMap::new(),
-        missing: None,
+        loaded: HashMap::new(),
         remaining_bytes: MAX_BYTES,
     };
     let mut roots = Vec::new();
     for path in paths {
         if path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("proto")) {
-            roots.push(Location::Disk(path.canonicalize().map_err(|error| unreadable(path, &error))?));
+            roots
+                .push((path, Location::Disk(path.canonicalize().map_err(|error| unreadable(path, &error))?)));
         } else {
-            roots.extend(loader.read_set(path)?.into_iter().rev().map(Location::Set));
+            roots.extend(loader.read_set(path)?.into_iter().rev().map(|name| (path, Location::Set(name))));
         }
     }
-    for root in &roots {
-        loader.link(root)?;
+    let mut first = None;
+    for (path, root) in roots {
+        // Two files in different directories may each have a neighbour of the same name.
+        let own = [path].into_iter().chain(paths).filter_map(|path| path.parent()).map(Path::to_path_buf);
+        loader.directories = import_paths.iter().cloned().chain(own).chain([PathBuf::new()]).collect();
+        let position = loader.load(&root)?;
+        first.get_or_insert_with(|| loader.files[position].name.clone());
     }
-    let first = roots.first().and_then(|root| loader.linked.get(root));
-    let first = first.and_then(|index| loader.linker.pool.files().nth(*index));
-    first.context("the files have only built-in types; pass your own schema with --proto")
+    let pool = link::link(loader.files, "pass the directory that has it with --proto-path")?.pool;
+    let first = first.and_then(|name| pool.get_file_by_name(&name));
+    Ok((pool, first))
 }
 
 impl Loader {
-    /// Returns the names of the files in a descriptor set.
+    /// Returns the names of the files in a descriptor set. Copies of built-in files are first.
     fn read_set(&mut self, path: &Path) -> Result<Vec<String>> {
         let set = FileDescriptorSet::decode(self.read(path)?.as_slice()).ok();
         let set = set.filter(|set| !set.file.is_empty() && set.file.iter().all(|file| file.name.is_some()));
@@ -84,17 +89,22 @@ impl Loader {
                  file whose name ends in .proto",
                 path.display()))?;
         let mut names = Vec::new();
-        for file in set.file.into_iter().filter(|file| !is_built_in(file.name())) {
-            names.push(file.name().to_owned());
-            self.sets.entry(file.name().to_owned()).or_insert(file);
+        for mut file in set.file {
+            let name = file.name().to_owned();
+            file.source_code_info = None;
+            if *self.sets.entry(name.clone()).or_insert_with(|| file.clone()) != file && !is_built_in(&name) {
+                bail!("{} has another version of {name} than an earlier set; pass only one", path.display());
+            }
+            names.push(name);
         }
+        names.sort_by_key(|name| !is_built_in(name));
         Ok(names)
     }
 
-    /// Links a file after its imports. [`MAX_FILES`] limits the recursion.
-    fn link(&mut self, location: &Location) -> Result<()> {
-        if self.linked.contains_key(location) {
-            return Ok(());
+    /// Loads a file after its imports, and returns its position.
+    fn load(&mut self, location: &Location) -> Result<usize> {
+        if let Some(position) = self.loaded.get(location) {
+            return Ok(*position);
         }
         let name = match location {
             Location::Disk(path) => path.display().to_string(),
@@ -103,30 +113,23 @@ impl Loader {
         if !self.open.insert(location.clone()) {
             bail!("{name} imports itself, directly or through other files; remove the cycle");
         }
-        if self.open.len() + self.linked.len() > MAX_FILES {
+        if self.open.len() + self.loaded.len() > MAX_FILES {
             bail!("the schema has more than {MAX_FILES} files; pass only those that the records need");
         }
-        let file = match location {
-            Location::Disk(path) => self.parse(path)?,
+        let descriptor = match location {
+            // protoc accepts comments in other encodings.
+            Location::Disk(path) => parse::text(&name, &text_file::decode(&self.read(path)?).text)?,
             Location::Set(name) => self.sets.get(name).cloned().unwrap_or_default(),
         };
-        for import in file.dependency.iter().filter(|import| !is_built_in(import)) {
-            match self.find(import) {
-                Some(location) => self.link(&location)?,
-                None => drop(self.missing.get_or_insert_with(|| (import.clone(), name.clone()))),
-            }
+        let mut imports = Vec::new();
+        for import in &descriptor.dependency {
+            imports.push(self.find(import).map(|location| self.load(&location)).transpose()?);
         }
-        let index = self.linker.pool.files().len();
-        self.linker.add(file).map_err(|error| match &self.missing {
-            Some((import, importer)) => anyhow!(
-                "{name}: {error}; the import \"{import}\" of {importer} was not found: pass the directory that has it \
-                 with --proto-path"
-            ),
-            None => anyhow!("{name}: {error}"),
-        })?;
+        let position = self.files.len();
+        self.files.push(link::File { name, descriptor, imports });
         self.open.remove(location);
-        self.linked.insert(location.clone(), index);
-        Ok(())
+        self.loaded.insert(location.clone(), position);
+        Ok(position)
     }
 
     fn find(&self, import: &str) -> Option<Location> {
@@ -136,30 +139,6 @@ impl Loader {
         let path =
             self.directories.iter().map(|directory| directory.join(import)).find(|path| path.is_file())?;
         path.canonicalize().ok().map(Location::Disk)
-    }
-
-    fn parse(&mut self, path: &Path) -> Result<FileDescriptorProto> {
-        let bytes = self.read(path)?;
-        // protoc accepts comments in other encodings.
-        let text = text_file::decode(&bytes).text;
-        parse_text(&text).map_err(|error| {
-            let (before, rest) =
-                error.span().and_then(|span| text.split_at_checked(span.start)).unwrap_or_default();
-            // protox-parse 0.10 uses this text for an invalid import too. Remove this when it has one of its own.
-            let cause = match error.to_string() {
-                cause if cause == "invalid group name" && rest.starts_with(['"', '\'']) => {
-                    "an import must be a relative path without backslashes, . and ..; use --proto-path"
-                        .to_owned()
-                }
-                cause if cause.ends_with("found 'edition'") => {
-                    "only proto2 and proto3 are supported, not editions".into()
-                }
-                cause => cause,
-            };
-            let line =
-                error.span().map(|_| format!(":{}", before.matches('\n').count() + 1)).unwrap_or_default();
-            anyhow!("{}{line}: {cause}", path.display())
-        })
     }
 
     fn read(&mut self, path: &Path) -> Result<Vec<u8>> {

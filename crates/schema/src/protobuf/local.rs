@@ -7,7 +7,10 @@ use anyhow::{Result, anyhow, bail};
 use chronik_util::nearest;
 use prost_reflect::{DescriptorPool, MessageDescriptor};
 
-use super::{Protobuf, Root, files};
+use super::link::BUILT_IN_MARK;
+use super::names::Definition;
+use super::prefix::Prefix;
+use super::{Origin, Protobuf, Root, built_in, files};
 use crate::schema::Schema;
 use crate::wire::Field;
 
@@ -17,12 +20,14 @@ const MAX_LISTED: usize = 5;
 /// Protobuf schemas in local files.
 #[derive(Debug, Clone, Default)]
 pub struct ProtoFiles {
-    /// Files whose names end in `.proto`, and descriptor sets.
+    /// Files whose names end in `.proto`, and descriptor sets. Built-in types need none.
     pub files: Vec<PathBuf>,
     /// Where imports are looked for, before the directories of the files and the current directory.
     pub import_paths: Vec<PathBuf>,
     /// The message types of keys and values. Without any, values are read with the first file.
     pub messages: Vec<MessageChoice>,
+    /// What precedes the message in each key and value. `None`: it is detected for each.
+    pub prefix: Option<Prefix>,
 }
 
 /// The message type of keys or values.
@@ -43,9 +48,13 @@ pub(crate) struct LocalSchemas {
 }
 
 impl LocalSchemas {
-    pub fn load(ProtoFiles { files, import_paths, messages }: ProtoFiles) -> Result<Self> {
-        let file = files::load(&files, &import_paths)?;
-        let schema = |root| Arc::new(Schema::Protobuf(Protobuf { root, bytes: 0 }));
+    pub fn load(ProtoFiles { files, import_paths, messages, prefix }: ProtoFiles) -> Result<Self> {
+        if files.is_empty() && messages.is_empty() {
+            bail!("no Protobuf schema is given; pass --proto or --proto-message");
+        }
+        let (pool, first_file) = files::load(&files, &import_paths)?;
+        let schema =
+            |root| Arc::new(Schema::Protobuf(Protobuf { root, origin: Origin::Local(prefix), bytes: 0 }));
         let mut chosen: Vec<(MessageChoice, _)> = Vec::new();
         for choice in messages {
             if let Some((other, _)) =
@@ -54,10 +63,10 @@ impl LocalSchemas {
                 let (first, second) = (&other.name, &choice.name);
                 bail!("{first} and {second} are given for the same records; write TOPIC=NAME for each topic");
             }
-            let message = find(file.parent_pool(), &choice.name)?;
+            let message = find(&pool, &choice.name)?;
             chosen.push((choice, schema(Root::Message(message))));
         }
-        let first_file = chosen.is_empty().then(|| schema(Root::File(file)));
+        let first_file = first_file.filter(|_| chosen.is_empty()).map(|file| schema(Root::File(file)));
         Ok(Self { chosen, first_file })
     }
 
@@ -78,8 +87,6 @@ fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor> {
     if let Some(message) = pool.get_message_by_name(name).filter(|message| !message.is_map_entry()) {
         return Ok(message);
     }
-    let is_own =
-        |message: &MessageDescriptor| !message.is_map_entry() && !super::is_built_in(&built_in_name(message));
     let own: Vec<_> = pool.all_messages().filter(is_own).collect();
     let suffix = format!(".{name}");
     let fitting: Vec<_> =
@@ -91,7 +98,7 @@ fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor> {
                 own.iter().flat_map(|message| [message.full_name(), message.name()]).collect();
             let remedy = match nearest(name, &names) {
                 Some(similar) => format!("did you mean {similar}?"),
-                None if own.is_empty() => "they define none".to_owned(),
+                None if own.is_empty() => "pass the file that defines it with --proto".to_owned(),
                 None => format!("they have {}", listed(&own)),
             };
             Err(anyhow!("the Protobuf files have no message {name}; {remedy}"))
@@ -100,9 +107,11 @@ fn find(pool: &DescriptorPool, name: &str) -> Result<MessageDescriptor> {
     }
 }
 
-/// Returns the name of a message's file as a directory, because the built-in packages are linked as one file each.
-fn built_in_name(message: &MessageDescriptor) -> String {
-    format!("{}/", message.parent_file().name())
+/// Whether the user's files declare the message, other than as a copy of a built-in type.
+fn is_own(message: &MessageDescriptor) -> bool {
+    let is_standard =
+        built_in::is_standard(message.full_name(), Definition::Message(message.descriptor_proto()));
+    !message.is_map_entry() && !is_standard && !message.parent_file().name().starts_with(BUILT_IN_MARK)
 }
 
 fn listed(messages: &[MessageDescriptor]) -> String {

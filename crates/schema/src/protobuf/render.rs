@@ -6,33 +6,41 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result};
 use num_bigint::BigInt;
-use prost_reflect::{DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
+use prost_reflect::{Cardinality, DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
 
+use super::names::Definition;
+use super::{built_in, read};
 use crate::json::{Json, Outcome};
 use crate::scalars::{self, SECOND};
 
 pub(super) fn message(message: &DynamicMessage, json: &mut Json) -> Outcome {
-    match special(message.descriptor().full_name()) {
+    match special(message) {
         Some(write) => write(message, json),
         None => plain(message, json),
     }
 }
 
-/// Returns the writer of a well-known type that is not written as its fields. A schema cannot redefine these names.
-fn special(name: &str) -> Option<fn(&DynamicMessage, &mut Json) -> Outcome> {
-    if name == "confluent.type.Decimal" {
-        return Some(decimal);
-    }
-    Some(match name.strip_prefix("google.protobuf.")? {
-        "Any" => any,
-        "Timestamp" => timestamp,
-        "Duration" => duration,
-        "FieldMask" => field_mask,
-        "Value" => struct_value,
-        "Struct" | "ListValue" | "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value"
-        | "Int32Value" | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue" => wrapper,
+type Writer = fn(&DynamicMessage, &mut Json) -> Outcome;
+
+/// Returns the writer of a well-known type that is not written as its fields. It would hide any other field.
+fn special(message: &DynamicMessage) -> Option<Writer> {
+    let descriptor = message.descriptor();
+    let name = descriptor.full_name();
+    let writer: Writer = match name.strip_prefix("google.protobuf.") {
+        None if name == "confluent.type.Decimal" => decimal,
+        Some("Any") => any,
+        Some("Timestamp") => timestamp,
+        Some("Duration") => duration,
+        Some("FieldMask") => field_mask,
+        Some("Value") => struct_value,
+        Some(
+            "Struct" | "ListValue" | "DoubleValue" | "FloatValue" | "Int64Value" | "UInt64Value"
+            | "Int32Value" | "UInt32Value" | "BoolValue" | "StringValue" | "BytesValue",
+        ) => wrapper,
         _ => return None,
-    })
+    };
+    let is_standard = built_in::is_standard(name, Definition::Message(descriptor.descriptor_proto()));
+    (is_standard && message.unknown_fields().next().is_none()).then_some(writer)
 }
 
 fn plain(message: &DynamicMessage, json: &mut Json) -> Outcome {
@@ -40,14 +48,20 @@ fn plain(message: &DynamicMessage, json: &mut Json) -> Outcome {
 }
 
 fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
+    let mut missing = Vec::new();
     for field in message.descriptor().fields() {
+        let name = field.name().split(super::simplify::SUFFIX_SEPARATOR).next().unwrap_or_default();
         if !field.supports_presence() || message.has_field(&field) {
-            let name = field.name().split(super::simplify::SUFFIX_SEPARATOR).next().unwrap_or_default();
             value(&message.get_field(&field), &field.kind(), json.key(name)?)?;
+        } else if field.cardinality() == Cardinality::Required {
+            missing.push(name.to_owned());
         }
     }
     for (extension, found) in message.extensions() {
         value(found, &extension.kind(), json.key(&format!("[{}]", extension.full_name()))?)?;
+    }
+    if !missing.is_empty() {
+        json.key("@missing_fields")?.array(|json| missing.iter().try_for_each(|name| json.scalar(name)))?;
     }
     let unknown: BTreeSet<_> = message.unknown_fields().map(UnknownField::number).collect();
     if unknown.is_empty() {
@@ -113,20 +127,27 @@ fn struct_value(message: &DynamicMessage, json: &mut Json) -> Outcome {
     }
 }
 
-fn nanoseconds(message: &DynamicMessage) -> Result<i128> {
-    let (seconds, nanos) = (get(message, "seconds", Value::as_i64)?, get(message, "nanos", Value::as_i32)?);
-    Ok(i128::from(seconds) * SECOND + i128::from(nanos))
+/// Returns the seconds and the nanoseconds of a timestamp or duration.
+fn time(message: &DynamicMessage) -> Result<(i128, i128)> {
+    Ok((get(message, "seconds", Value::as_i64)?.into(), get(message, "nanos", Value::as_i32)?.into()))
 }
 
+/// An invalid timestamp is written as its fields.
 fn timestamp(message: &DynamicMessage, json: &mut Json) -> Outcome {
-    match scalars::timestamp(nanoseconds(message)?) {
+    let (seconds, nanos) = time(message)?;
+    match scalars::timestamp(seconds * SECOND + nanos).filter(|_| (0..SECOND).contains(&nanos)) {
         Some(text) => json.scalar(text),
         None => plain(message, json),
     }
 }
 
+/// An invalid duration is written as its fields.
 fn duration(message: &DynamicMessage, json: &mut Json) -> Outcome {
-    let seconds = scalars::decimal(&nanoseconds(message)?.into(), 9)?;
+    let (seconds, nanos) = time(message)?;
+    if nanos.abs() >= SECOND || seconds * nanos < 0 {
+        return plain(message, json);
+    }
+    let seconds = scalars::decimal(&(seconds * SECOND + nanos).into(), 9)?;
     json.scalar(format!("{}s", seconds.trim_end_matches('0').trim_end_matches('.')))
 }
 
@@ -142,19 +163,29 @@ fn decimal(message: &DynamicMessage, json: &mut Json) -> Outcome {
     json.exact(&scalars::decimal(&unscaled, get(message, "scale", Value::as_i32)?.into())?)
 }
 
-/// A message that the schema cannot decode stays in base64.
+/// A message that the schema cannot decode stays in base64, with the reason.
 fn any(any: &DynamicMessage, json: &mut Json) -> Outcome {
     let url = get(any, "type_url", |url| url.as_str().map(str::to_owned))?;
     let bytes = get(any, "value", |bytes| bytes.as_bytes().cloned())?;
+    if url.is_empty() && bytes.is_empty() {
+        return json.object(|_| Ok(()));
+    }
     let descriptor =
         url.rsplit('/').next().and_then(|name| any.descriptor().parent_pool().get_message_by_name(name));
-    let packed = descriptor.and_then(|descriptor| DynamicMessage::decode(descriptor, bytes.clone()).ok());
+    let packed = descriptor
+        .context("the schema does not have the type of an Any")
+        .and_then(|descriptor| read::message(&descriptor, &bytes));
     json.object(|json| {
         json.key("@type")?.scalar(&url)?;
-        let Some(packed) = &packed else { return json.key("value")?.bytes(&bytes) };
-        match special(packed.descriptor().full_name()) {
-            Some(write) => write(packed, json.key("value")?),
-            None => fields(packed, json),
+        match &packed {
+            Ok(packed) => match special(packed) {
+                Some(write) => write(packed, json.key("value")?),
+                None => fields(packed, json),
+            },
+            Err(error) => {
+                json.key("@error")?.scalar(error.to_string())?;
+                json.key("value")?.bytes(&bytes)
+            }
         }
     })
 }

@@ -2,16 +2,18 @@
 //!
 //! Options go, because the library parses their values with unlimited recursion, and because their definitions are often
 //! not in the registry. Map entries are checked, because the library panics on a malformed one.
+//! Aliases of enum values go, because the library would show any of a number's names, and protoc shows the first.
 
 use std::collections::HashSet;
 
 use anyhow::{Result, anyhow, bail};
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{
-    DescriptorProto, EnumDescriptorProto, EnumOptions, FieldDescriptorProto, FileDescriptorProto,
-    MessageOptions,
+    DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, MessageOptions,
+    UninterpretedOption,
 };
 
+use super::parse::NO_EDITIONS;
 use crate::schema::check_name;
 
 /// The most messages, fields and enum values in a schema and its references.
@@ -24,24 +26,32 @@ const NODE_BYTES: usize = 1024;
 #[derive(Default)]
 pub(super) struct Simplifier {
     nodes: usize,
+    /// The parts of the names of the custom options in the current file.
+    option_words: HashSet<String>,
 }
 
 impl Simplifier {
-    pub fn file(&mut self, file: &mut FileDescriptorProto) -> Result<()> {
+    /// Simplifies a file. Returns the parts of the names of the custom options that it had.
+    pub fn file(&mut self, file: &mut FileDescriptorProto) -> Result<HashSet<String>> {
         match file.syntax() {
             "" => file.syntax = None,
             "proto2" | "proto3" => {}
-            _ => bail!("only proto2 and proto3 are supported, not editions"),
+            _ => bail!(NO_EDITIONS),
         }
         self.count(file.package())?;
-        (file.options, file.source_code_info) = (None, None);
-        file.service.clear();
-        file.public_dependency.clear();
-        file.weak_dependency.clear();
+        file.source_code_info = None;
+        self.record(file.options.take().map(|options| options.uninterpreted_option));
+        for service in std::mem::take(&mut file.service) {
+            self.record(service.options.map(|options| options.uninterpreted_option));
+            for method in service.method {
+                self.record(method.options.map(|options| options.uninterpreted_option));
+            }
+        }
         let scope = file.package().len();
         self.extensions(&mut file.extension)?;
         file.enum_type.iter_mut().try_for_each(|enumeration| self.enumeration(enumeration))?;
-        file.message_type.iter_mut().try_for_each(|message| self.message(message, scope))
+        file.message_type.iter_mut().try_for_each(|message| self.message(message, scope))?;
+        Ok(std::mem::take(&mut self.option_words))
     }
 
     pub fn bytes(&self) -> usize {
@@ -55,7 +65,9 @@ impl Simplifier {
         if scope > MAX_QUALIFIED_NAME {
             bail!("a qualified name is longer than {MAX_QUALIFIED_NAME} bytes");
         }
-        if message.options.take().is_some_and(|options| is_map_entry(&options)) {
+        let is_entry = message.options.as_ref().is_some_and(is_map_entry);
+        self.record(message.options.take().map(|options| options.uninterpreted_option));
+        if is_entry {
             check_map_entry(message)?;
             message.options = Some(MessageOptions { map_entry: Some(true), ..MessageOptions::default() });
         }
@@ -67,7 +79,7 @@ impl Simplifier {
         }
         for oneof in &mut message.oneof_decl {
             self.count(oneof.name())?;
-            oneof.options = None;
+            self.record(oneof.options.take().map(|options| options.uninterpreted_option));
         }
         self.extensions(&mut message.extension)?;
         message.field.iter_mut().try_for_each(|field| self.field(field))?;
@@ -83,19 +95,29 @@ impl Simplifier {
 
     fn field(&mut self, field: &mut FieldDescriptorProto) -> Result<()> {
         // A reader accepts repeated fields packed or not, and a field with a default is shown only if it is present.
-        (field.options, field.default_value, field.json_name) = (None, None, None);
+        (field.default_value, field.json_name) = (None, None);
+        self.record(field.options.take().map(|options| options.uninterpreted_option));
         self.count(field.name())
     }
 
     fn enumeration(&mut self, enumeration: &mut EnumDescriptorProto) -> Result<()> {
-        enumeration.options = Some(EnumOptions { allow_alias: Some(true), ..EnumOptions::default() });
+        self.record(enumeration.options.take().map(|options| options.uninterpreted_option));
         enumeration.reserved_range.clear();
         enumeration.reserved_name.clear();
         for value in &mut enumeration.value {
             self.count(value.name())?;
-            value.options = None;
+            self.record(value.options.take().map(|options| options.uninterpreted_option));
         }
+        let mut numbers = HashSet::new();
+        enumeration.value.retain(|value| numbers.insert(value.number()));
         self.count(enumeration.name())
+    }
+
+    fn record(&mut self, options: Option<Vec<UninterpretedOption>>) {
+        let names = options.into_iter().flatten().flat_map(|option| option.name);
+        for name in names.filter(|name| name.is_extension) {
+            self.option_words.extend(name.name_part.split('.').map(str::to_owned));
+        }
     }
 
     fn count(&mut self, name: &str) -> Result<()> {

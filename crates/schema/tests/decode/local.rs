@@ -36,7 +36,7 @@ fn load(files: &[(&str, &[u8])], messages: &[&str]) -> anyhow::Result<Decoder> {
         MessageChoice { topic, field, name: name.to_owned() }
     };
     let (files, messages) = (vec![directory.path().join(files[0].0)], messages.iter().map(choice).collect());
-    Decoder::new(None, Some(ProtoFiles { files, import_paths: vec![include], messages }))
+    Decoder::new(None, Some(ProtoFiles { files, import_paths: vec![include], messages, prefix: None }))
 }
 
 fn shop(messages: &[&str]) -> anyhow::Result<Decoder> {
@@ -130,8 +130,9 @@ fn unusable_files_and_names_are_rejected_with_the_cause() {
     let chain: Vec<_> =
         (0..600).map(|n| (format!("{n}.proto"), format!("import '{}.proto';", n + 1))).collect();
     let chain: Vec<_> = chain.iter().map(|(name, text)| (name.as_str(), text.as_bytes())).collect();
-    let absent =
-        |files, import_paths| Decoder::new(None, Some(ProtoFiles { files, import_paths, messages: vec![] }));
+    let absent = |files, import_paths| {
+        Decoder::new(None, Some(ProtoFiles { files, import_paths, ..ProtoFiles::default() }))
+    };
     for (outcome, cause) in [
         (one("order.proto", ORDER.as_bytes()), "the import \"common/customer.proto\" of"),
         (one("a.proto", b"syntax = 'proto3';\r\n\r\nmessage A { int32 }"), "a.proto:3: expected"),

@@ -204,7 +204,7 @@ async fn protobuf_payloads_are_limited() {
     let unknown = [field(2, &[field(1, b"x/Other"), field(2, b"\xff")].concat()), field(9, b"")].concat();
     assert_eq!(
         mock.decode(1, &first_message(&unknown)).await,
-        r#"{"any":{"@type":"x/Other","value":"/w=="},"@unknown_fields":[9]}"#
+        r#"{"any":{"@type":"x/Other","@error":"the schema does not have the type of an Any","value":"/w=="},"@unknown_fields":[9]}"#
     );
 
     let wide = Mock::protobuf(&format!("message M {{ repeated M all = 1; int32 {} = 2; }}", "n".repeat(256)));

@@ -1,0 +1,85 @@
+//! Finds the type that a name in a file refers to, by protoc's rules. Pure.
+//!
+//! `prost-reflect` has other rules: a message or package of a file that is not imported hides an outer one of the same name.
+
+use std::collections::{HashMap, HashSet};
+
+use prost_reflect::prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorProto};
+
+/// A type as its file defines it.
+#[derive(Clone, Copy)]
+pub(super) enum Definition<'a> {
+    Message(&'a DescriptorProto),
+    Enum(&'a EnumDescriptorProto),
+}
+
+/// Returns all types of a file with their full names.
+pub(super) fn definitions(file: &FileDescriptorProto) -> Vec<(String, Definition<'_>)> {
+    let mut found = Vec::new();
+    let mut pending = vec![(file.package().to_owned(), &file.message_type, &file.enum_type)];
+    while let Some((scope, messages, enums)) = pending.pop() {
+        found.extend(enums.iter().map(|one| (qualified(&scope, one.name()), Definition::Enum(one))));
+        for message in messages {
+            let name = qualified(&scope, message.name());
+            found.push((name.clone(), Definition::Message(message)));
+            pending.push((name, &message.nested_type, &message.enum_type));
+        }
+    }
+    found
+}
+
+/// Returns the full name of something in a package or message.
+pub(super) fn qualified(scope: &str, name: &str) -> String {
+    if scope.is_empty() { name.to_owned() } else { format!("{scope}.{name}") }
+}
+
+/// Returns a scope and those around it, from the inside. The last is the empty one.
+pub(super) fn enclosing(scope: &str) -> impl Iterator<Item = &str> {
+    std::iter::successors(Some(scope), |scope| {
+        (!scope.is_empty()).then(|| scope.rsplit_once('.').map_or("", |(outer, _)| outer))
+    })
+}
+
+/// What is known about a type's full name.
+pub(super) struct Symbol {
+    /// The position of the file that defines it.
+    pub file: usize,
+    /// Whether it is a built-in type or a faithful copy of one.
+    pub is_standard: bool,
+}
+
+/// The names that one file can use.
+pub(super) struct View<'a> {
+    /// The types of all files.
+    pub symbols: &'a HashMap<String, Symbol>,
+    /// The file itself, its imports, and what those import publicly.
+    pub files: HashSet<usize>,
+    /// The packages of these files, and the packages around them.
+    pub packages: HashSet<&'a str>,
+}
+
+impl View<'_> {
+    /// Returns the full name of the type that `name` means in `scope`.
+    ///
+    /// The innermost scope that has the first part of the name decides, even if the rest of the name is not there.
+    pub fn resolve(&self, scope: &str, name: &str) -> Option<String> {
+        let full_name = match (name.strip_prefix('.'), name.split_once('.')) {
+            (Some(full_name), _) => full_name.to_owned(),
+            (None, None) => {
+                enclosing(scope).map(|scope| qualified(scope, name)).find(|it| self.has_type(it))?
+            }
+            (None, Some((first, _))) => {
+                let has_first = |scope: &&str| {
+                    let start = qualified(scope, first);
+                    self.has_type(&start) || self.packages.contains(start.as_str())
+                };
+                qualified(enclosing(scope).find(has_first)?, name)
+            }
+        };
+        self.has_type(&full_name).then_some(full_name)
+    }
+
+    fn has_type(&self, full_name: &str) -> bool {
+        self.symbols.get(full_name).is_some_and(|symbol| self.files.contains(&symbol.file))
+    }
+}

@@ -1,0 +1,175 @@
+//! Finds the messages in a key or value, after the prefix that its writer has put before them. Pure.
+//!
+//! With a local schema, nothing states the prefix, and a length can look like a field or a schema id. Each prefix that fits
+//! the bytes is therefore tried.
+//!
+//! Must never: choose between two readings that give different messages.
+
+use anyhow::{Context, Result, anyhow, bail};
+use bytes::Bytes;
+use prost_reflect::{DynamicMessage, MessageDescriptor};
+use strum::IntoEnumIterator;
+
+use super::{Root, read};
+use crate::wire::{Framed, SchemaId};
+
+/// The most message indexes in a record. The parser allows less nesting than this.
+const MAX_INDEXES: usize = 100;
+
+/// What precedes a Protobuf message in a key or value.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, strum::Display, strum::EnumIter, strum::EnumString, strum::VariantNames,
+)]
+#[strum(serialize_all = "lowercase")]
+pub enum Prefix {
+    /// A schema id and message indexes, which may also be in a header.
+    Confluent,
+    /// Nothing.
+    None,
+    /// Its length as a varint, as Java's `writeDelimitedTo` writes it. More such messages may follow.
+    Varint,
+    /// Its length in four bytes, big-endian.
+    Fixed32,
+    /// A zero byte and its length in four bytes, big-endian.
+    Grpc,
+}
+
+/// Reads a record in Confluent's wire format with its writer's schema.
+pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<DynamicMessage> {
+    let indexes = message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload))?;
+    read::message(&root.message(Some(&indexes))?, &framed.payload)
+}
+
+/// Reads a record with a local schema. Without `named`, the prefix is detected.
+pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> Result<Vec<DynamicMessage>> {
+    let record = Record::new(root, framed);
+    if let Some(prefix) = named {
+        let unfit = || format!("it does not have the prefix {prefix}; check --proto-prefix");
+        return record.read(prefix).with_context(unfit)?;
+    }
+    let (mut found, mut failures) = (None::<(Prefix, Vec<DynamicMessage>)>, Vec::new());
+    for prefix in Prefix::iter() {
+        match (record.read(prefix), &found) {
+            (Some(Ok(messages)), None) => found = Some((prefix, messages)),
+            (Some(Ok(_)), Some((first, _))) => bail!(
+                "it has two readings, because its first bytes may be a length prefix; pass --proto-prefix {first} or \
+                 --proto-prefix {prefix}"
+            ),
+            (Some(Err(error)), _) => failures.push((prefix, error)),
+            (None, _) => {}
+        }
+    }
+    match (found, &*failures) {
+        (Some((_, messages)), _) => Ok(messages),
+        (None, [(_, error), (prefix, other), ..]) if error.to_string() != other.to_string() => {
+            bail!("{error}; after a length prefix ({prefix}): {other}")
+        }
+        (None, [(_, error), ..]) => bail!("{error}"),
+        (None, []) => bail!("its prefix is unknown"),
+    }
+}
+
+/// A key or value, and the schema for it.
+struct Record<'a> {
+    root: &'a Root,
+    framed: Framed,
+    /// What was taken for a numeric schema id at the start of the bytes.
+    leading_id: Option<u32>,
+}
+
+impl<'a> Record<'a> {
+    fn new(root: &'a Root, framed: Framed) -> Self {
+        let leading_id = match (framed.id, &framed.header_rest) {
+            (Some(SchemaId::Number(id)), None) => Some(id.cast_unsigned()),
+            _ => None,
+        };
+        Self { root, framed, leading_id }
+    }
+
+    /// Returns `None` if the bytes cannot have this prefix.
+    fn read(&self, prefix: Prefix) -> Option<Result<Vec<DynamicMessage>>> {
+        let payload = &self.framed.payload;
+        let is_whole = self.framed.id.is_none();
+        let parts = match prefix {
+            Prefix::Confluent => return self.framed.id.map(|_| self.read_confluent().map(|one| vec![one])),
+            Prefix::None => is_whole.then(|| vec![payload.clone()])?,
+            Prefix::Varint => split_delimited(payload).filter(|_| is_whole)?,
+            Prefix::Fixed32 => vec![self.after_length(4)?],
+            Prefix::Grpc => vec![self.after_length(5)?],
+        };
+        Some(
+            self.root
+                .message(None)
+                .and_then(|root| parts.iter().map(|part| read_checked(&root, part)).collect()),
+        )
+    }
+
+    fn read_confluent(&self) -> Result<DynamicMessage> {
+        let Framed { header_rest, payload, .. } = &self.framed;
+        let (mut header_rest, mut rest) = (header_rest.clone(), payload.clone());
+        let indexes = message_indexes(header_rest.as_mut().unwrap_or(&mut rest));
+        let message = indexes.and_then(|indexes| read_checked(&self.root.message(Some(&indexes))?, &rest))?;
+        // A writer that leaves out the indexes has a field in their place. A named type would not reveal that.
+        if rest.len() < payload.len()
+            && self.root.message(None).is_ok_and(|root| read_checked(&root, payload).is_ok())
+        {
+            bail!("its schema id is not followed by message indexes");
+        }
+        Ok(message)
+    }
+
+    /// Returns the rest of the bytes if their first `width` are its length, big-endian.
+    fn after_length(&self, width: usize) -> Option<Bytes> {
+        let payload = &self.framed.payload;
+        let (length, rest) = match (self.leading_id, self.framed.id) {
+            (Some(id), _) if width == 5 => (id, payload.clone()),
+            (Some(id), _) if (id >> 8) as usize == payload.len() + 1 => {
+                (id >> 8, [&id.to_be_bytes()[3..], payload].concat().into())
+            }
+            (None, None) => {
+                let (zero, length) = payload.get(..width)?.split_last_chunk()?;
+                zero.iter()
+                    .all(|byte| *byte == 0)
+                    .then(|| (u32::from_be_bytes(*length), payload.slice(width..)))?
+            }
+            _ => return None,
+        };
+        (length as usize == rest.len()).then_some(rest)
+    }
+}
+
+/// Splits bytes that consist of messages with their lengths. An empty message counts only alone, since zeros are common.
+fn split_delimited(bytes: &Bytes) -> Option<Vec<Bytes>> {
+    let (mut rest, mut parts) = (&bytes[..], Vec::new());
+    while !rest.is_empty() || parts.is_empty() {
+        let part = read::delimited(&mut rest).filter(|part| !part.is_empty() || bytes.len() == 1)?;
+        parts.push(bytes.slice_ref(part));
+    }
+    Some(parts)
+}
+
+/// Reads a message whose type the user has chosen. Many texts and messages of other types parse as unknown fields.
+fn read_checked(descriptor: &MessageDescriptor, bytes: &Bytes) -> Result<DynamicMessage> {
+    let message = read::message(descriptor, bytes)?;
+    if message.unknown_fields().next().is_some()
+        && message.fields().next().is_none()
+        && message.extensions().next().is_none()
+    {
+        bail!("it has only fields that {} lacks; check --proto and --proto-message", descriptor.full_name());
+    }
+    Ok(message)
+}
+
+/// Reads the path from the file to the message's type: a count and the indexes, as zigzag varints.
+fn message_indexes(bytes: &mut Bytes) -> Result<Vec<usize>> {
+    let mut next = || {
+        let zigzag = prost::encoding::decode_varint(bytes).ok().filter(|zigzag| zigzag % 2 == 0)?;
+        usize::try_from(zigzag / 2).ok()
+    };
+    let indexes = match next() {
+        Some(0) => Some(vec![0]),
+        Some(count @ ..=MAX_INDEXES) => (0..count).map(|_| next()).collect(),
+        _ => None,
+    };
+    indexes.ok_or_else(|| anyhow!("its message indexes are not valid"))
+}

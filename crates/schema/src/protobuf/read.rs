@@ -1,0 +1,85 @@
+//! Reads the bytes of one message, also if a string in it is not UTF-8. Pure.
+
+use std::fmt::Write;
+
+use anyhow::Result;
+use bytes::Bytes;
+use prost::encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint};
+use prost_reflect::{DynamicMessage, Kind, MessageDescriptor};
+
+/// The library's limit of nested messages.
+const MAX_DEPTH: usize = 100;
+
+/// Reads a message. With `Bytes`, a message inside `Any` is not copied at each level.
+pub(super) fn message(descriptor: &MessageDescriptor, bytes: &Bytes) -> Result<DynamicMessage> {
+    // The library rejects the whole message for one such string. proto2 allows them, and C++ writes them in proto3 too.
+    DynamicMessage::decode(descriptor.clone(), bytes.clone()).or_else(|error| {
+        let mut repaired = Vec::with_capacity(bytes.len());
+        repair(Some(descriptor), &mut &bytes[..], &mut repaired, 0).ok_or(error)?;
+        Ok(DynamicMessage::decode(descriptor.clone(), Bytes::from(repaired))?)
+    })
+}
+
+/// Splits off as many bytes as the varint at the start says.
+pub(super) fn delimited<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = usize::try_from(decode_varint(rest).ok()?).ok()?;
+    rest.split_off(..length)
+}
+
+/// Copies fields until the end of the bytes or of a group, and makes their strings valid. Returns `None` if they are malformed.
+fn repair(
+    message: Option<&MessageDescriptor>,
+    rest: &mut &[u8],
+    out: &mut Vec<u8>,
+    depth: usize,
+) -> Option<()> {
+    if depth > MAX_DEPTH {
+        return None;
+    }
+    while !rest.is_empty() {
+        let (number, wire_type) = decode_key(rest).ok()?;
+        encode_key(number, wire_type, out);
+        let kind = message.and_then(|message| match message.get_field(number) {
+            Some(field) => Some(field.kind()),
+            None => message.get_extension(number).map(|extension| extension.kind()),
+        });
+        match wire_type {
+            WireType::Varint => encode_varint(decode_varint(rest).ok()?, out),
+            WireType::ThirtyTwoBit => out.extend(rest.split_off(..4)?),
+            WireType::SixtyFourBit => out.extend(rest.split_off(..8)?),
+            WireType::StartGroup => repair(kind.as_ref().and_then(Kind::as_message), rest, out, depth + 1)?,
+            WireType::EndGroup => return (depth > 0).then_some(()),
+            WireType::LengthDelimited => {
+                let mut content = delimited(rest)?;
+                let mut repaired = Vec::new();
+                match kind {
+                    Some(Kind::String)
+                        if number == 1 && message.is_some_and(MessageDescriptor::is_map_entry) =>
+                    {
+                        repaired = map_key(content).into_bytes();
+                    }
+                    Some(Kind::String) => repaired.extend(String::from_utf8_lossy(content).as_bytes()),
+                    Some(Kind::Message(nested)) => {
+                        repair(Some(&nested), &mut content, &mut repaired, depth + 1)?;
+                    }
+                    _ => repaired.extend(content),
+                }
+                encode_varint(repaired.len() as u64, out);
+                out.extend(repaired);
+            }
+        }
+    }
+    Some(())
+}
+
+/// Writes each invalid byte after its replacement character, so that different keys stay different entries.
+fn map_key(bytes: &[u8]) -> String {
+    let mut key = String::new();
+    for chunk in bytes.utf8_chunks() {
+        key.push_str(chunk.valid());
+        for byte in chunk.invalid() {
+            let _ = write!(key, "{}{byte:02X}", char::REPLACEMENT_CHARACTER);
+        }
+    }
+    key
+}
