@@ -2,10 +2,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use crate::SchemaId;
+use crate::evidence::Subjects;
 use crate::schema::Schema;
+use crate::{SchemaId, Undecoded};
 
 const MAX_BYTES: usize = 64 << 20;
 /// The size of an entry without its schema.
@@ -15,7 +17,15 @@ const FAILURE_LIFETIME: Duration = Duration::from_secs(30);
 
 /// A schema id and the subject that it was requested for. Ids are unique only within a context.
 type Key = (SchemaId, String);
-type Lookup = Result<Arc<Schema>, String>;
+pub(crate) type Lookup = Result<Arc<Entry>, Undecoded>;
+
+/// A schema of the registry, for the keys or the values of one topic.
+pub(crate) struct Entry {
+    pub schema: Arc<Schema>,
+    pub subjects: Subjects,
+    /// Whether a record has shown that the topic uses the schema.
+    pub is_confirmed: AtomicBool,
+}
 
 #[derive(Default)]
 pub(crate) struct Cache {
@@ -46,5 +56,7 @@ impl Cache {
 }
 
 fn size(lookup: &Lookup) -> usize {
-    ENTRY_BYTES + lookup.as_ref().map_or(0, |schema| schema.bytes())
+    let subjects =
+        |entry: &Entry| entry.subjects.0.iter().map(|one| size_of::<String>() + one.len()).sum::<usize>();
+    ENTRY_BYTES + lookup.as_ref().map_or(0, |entry| entry.schema.bytes() + subjects(entry))
 }

@@ -1,5 +1,7 @@
 //! Writes one line of JSON, limited in size and depth. Fields keep their order, which `serde_json::Value` would not.
 
+use std::collections::{BTreeMap, HashMap};
+
 use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use chronik_util::screen::visible;
@@ -41,13 +43,15 @@ impl Symbol {
 
 pub(crate) struct Json {
     text: String,
+    /// The size of the values that later entries of maps have replaced. It counts towards the limit, which then bounds the time.
+    replaced: usize,
     depth: usize,
     purpose: Purpose,
 }
 
 impl Json {
     pub fn new(purpose: Purpose) -> Self {
-        Self { text: String::new(), depth: 0, purpose }
+        Self { text: String::new(), replaced: 0, depth: 0, purpose }
     }
 
     /// Writes a number that floating point may not hold. For output, it is a string.
@@ -97,6 +101,34 @@ impl Json {
         fields(self)?;
         self.close('}');
         Ok(())
+    }
+
+    /// Writes an object that is sorted by its keys. `entry` writes a value and returns its key, or returns `None` at the end.
+    /// The last value of a key counts.
+    pub fn map<'k>(&mut self, mut entry: impl FnMut(&mut Self) -> Result<Option<&'k [u8]>>) -> Outcome {
+        self.object(|json| {
+            let (first, mut start, mut ranges) = (json.text.len(), 0, BTreeMap::new());
+            while let Some(key) = entry(json)? {
+                let end = json.text.len() - first;
+                json.replaced += ranges.insert(key, start..end).map_or(0, |earlier| earlier.len());
+                start = end;
+            }
+            let values = json.text.split_off(first);
+            let mut uses = HashMap::new();
+            if ranges.keys().any(|key| str::from_utf8(key).is_err()) {
+                for key in ranges.keys() {
+                    *uses.entry(String::from_utf8_lossy(key)).or_insert(0) += 1;
+                }
+            }
+            ranges.into_iter().try_for_each(|(key, range)| {
+                let mut name = String::from_utf8_lossy(key);
+                // Keys that differ only in invalid bytes must stay different.
+                if uses.get(&name).is_some_and(|count| *count > 1) {
+                    name = format!("{name} ({})", BASE64_STANDARD.encode(key)).into();
+                }
+                json.key(&name)?.append(values[range].trim_start_matches(','))
+            })
+        })
     }
 
     /// Begins a field of an object.
@@ -150,7 +182,7 @@ impl Json {
     }
 
     fn append(&mut self, token: &str) -> Outcome {
-        if self.text.len() + token.len() > MAX_BYTES {
+        if self.text.len() + self.replaced + token.len() > MAX_BYTES {
             bail!("as JSON it is larger than {} MiB", MAX_BYTES >> 20);
         }
         if !self.text.is_empty() && !self.text.ends_with(['[', '{', ':']) {

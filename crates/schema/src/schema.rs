@@ -1,17 +1,18 @@
-//! A compiled schema of any format.
+//! A compiled schema of any format. Compiling needs only the sources, wherever they come from.
 
 use anyhow::{Result, anyhow, bail};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::avro::Avro;
-use crate::json::{Json, Purpose};
+use crate::json::{Json, Outcome, Purpose};
 use crate::protobuf::Protobuf;
-use crate::wire::Framed;
+use crate::window::Window;
+use crate::wire::{Field, Framed};
 
 /// The largest payload that is decoded, in bytes.
 const MAX_PAYLOAD: usize = 4 << 20;
-/// The longest name of a type, field or namespace, in bytes. The libraries copy a namespace for each name in it.
+/// The longest name of a type, field or namespace, in bytes. A namespace is copied for each name in it.
 const MAX_NAME: usize = 256;
 
 /// The language of a schema.
@@ -27,14 +28,35 @@ pub enum Format {
     Json,
 }
 
-/// The text of a schema, and the name by which others refer to it.
+/// The text of a schema, or of one that it refers to.
 pub(crate) struct Source {
+    /// The name by which others refer to it; empty for the schema itself.
     pub name: String,
+    /// Where it is, such as `version 3 of subject money`; empty for the schema itself.
+    pub origin: String,
     pub text: String,
+    /// The indexes of the earlier sources that it refers to directly.
+    pub references: Vec<usize>,
+}
+
+impl Source {
+    /// Names it in a sentence.
+    pub fn description(&self) -> String {
+        if self.origin.is_empty() {
+            "the schema".to_owned()
+        } else {
+            format!("{} ({})", self.name, self.origin)
+        }
+    }
+
+    /// Attributes an error to it, unless it is the schema itself.
+    pub fn error(&self, error: anyhow::Error) -> anyhow::Error {
+        if self.origin.is_empty() { error } else { anyhow!("{}: {error}", self.description()) }
+    }
 }
 
 pub(crate) enum Schema {
-    Avro(Box<Avro>),
+    Avro(Avro),
     Protobuf(Protobuf),
     /// The payload is JSON already. It is not validated against its schema.
     Json,
@@ -44,7 +66,7 @@ impl Schema {
     /// Compiles the last of the sources. Each source follows those that it refers to.
     pub fn compile(format: Format, sources: &[Source]) -> Result<Self> {
         let compiled = match format {
-            Format::Avro => Avro::compile(sources).map(Box::new).map(Self::Avro),
+            Format::Avro => Avro::compile(sources).map(Self::Avro),
             Format::Protobuf => Protobuf::compile(sources).map(Self::Protobuf),
             Format::Json => Ok(Self::Json),
         };
@@ -68,19 +90,42 @@ impl Schema {
         }
     }
 
-    pub fn decode(&self, framed: Framed, purpose: Purpose) -> Result<Box<RawValue>> {
+    /// A key that cannot be read as a whole may end in a window of Kafka Streams.
+    pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<Box<RawValue>> {
         if framed.payload.len() > MAX_PAYLOAD {
             bail!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20);
         }
         let mut json = Json::new(purpose);
-        let written = match self {
-            Self::Avro(avro) => avro.decode(&framed.payload, &mut json),
-            Self::Protobuf(protobuf) => protobuf.decode(framed, &mut json),
+        self.write(framed.clone(), &mut json).and_then(|()| json.finish()).or_else(|error| {
+            let windows = Window::candidates(&framed.payload).filter(|_| field == Field::Key);
+            let mut keys = windows.map(|(length, window)| self.windowed(framed, length, window, purpose));
+            keys.find(Result::is_ok)
+                .unwrap_or_else(|| Err(anyhow!("the payload cannot be read as {}: {error}", self.format())))
+        })
+    }
+
+    fn windowed(
+        &self,
+        framed: &Framed,
+        length: usize,
+        window: Window,
+        purpose: Purpose,
+    ) -> Result<Box<RawValue>> {
+        let (mut key, mut json) = (framed.clone(), Json::new(purpose));
+        key.payload.truncate(length);
+        json.object(|json| {
+            self.write(key, json.key("key")?)?;
+            window.write(json.key("@window")?)
+        })?;
+        json.finish()
+    }
+
+    fn write(&self, framed: Framed, json: &mut Json) -> Outcome {
+        match self {
+            Self::Avro(avro) => avro.decode(&framed.payload, json),
+            Self::Protobuf(protobuf) => protobuf.decode(framed, json),
             Self::Json => json.document(&framed.payload),
-        };
-        written
-            .and_then(|()| json.finish())
-            .map_err(|error| anyhow!("the payload cannot be read as {}: {error}", self.format()))
+        }
     }
 }
 

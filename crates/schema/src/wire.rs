@@ -28,9 +28,25 @@ impl Field {
 
     /// Its subject under the serializers' default naming strategy.
     pub(crate) fn subject(self, topic: &str) -> String {
+        [topic, self.suffix()].concat()
+    }
+
+    /// The inverse of [`Self::subject`].
+    pub(crate) fn topic_of(self, subject: &str) -> Option<&str> {
+        subject.strip_suffix(self.suffix())
+    }
+
+    pub(crate) fn other(self) -> Self {
         match self {
-            Self::Key => format!("{topic}-key"),
-            Self::Value => format!("{topic}-value"),
+            Self::Key => Self::Value,
+            Self::Value => Self::Key,
+        }
+    }
+
+    fn suffix(self) -> &'static str {
+        match self {
+            Self::Key => "-key",
+            Self::Value => "-value",
         }
     }
 }
@@ -55,6 +71,7 @@ impl fmt::Display for SchemaId {
 }
 
 /// A key or value without its schema id.
+#[derive(Clone)]
 pub(crate) struct Framed {
     /// `None` if the bytes name no schema, and so are all payload.
     pub id: Option<SchemaId>,

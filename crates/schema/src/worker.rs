@@ -1,4 +1,4 @@
-//! The thread that runs the libraries. They recurse, with frames of tens of kilobytes in an unoptimised build, so they need a
+//! The thread that compiles and decodes. The Protobuf libraries recurse, with frames of tens of kilobytes in an unoptimised build, so they need a
 //! larger stack than a caller may have. The caller's runtime also stays responsive during a slow record.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -51,6 +51,11 @@ pub struct RegistrySettings {
     #[arg(help_heading = HEADING)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<String>,
+
+    /// Decode all bytes that start like a schema id, even if the subjects suggest a plain number
+    #[arg(id = "schema_registry_trust_ids", long = "schema-registry-trust-ids", help_heading = HEADING)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub trust_ids: bool,
 }
 
 impl RegistrySettings {
@@ -130,6 +135,7 @@ impl RegistrySettings {
             credentials,
             timeout: settings.timeout()?,
             ca_file: settings.ca_file,
+            trusts_ids: settings.trust_ids,
         }))
     }
 
@@ -142,6 +148,7 @@ impl RegistrySettings {
             password_file: get("PASSWORD_FILE").map(PathBuf::from),
             ca_file: get("CA_FILE").map(PathBuf::from),
             timeout: get("TIMEOUT"),
+            trust_ids: false,
         }
     }
 
@@ -152,6 +159,7 @@ impl RegistrySettings {
             password_file: self.password_file.or(other.password_file),
             ca_file: self.ca_file.or(other.ca_file),
             timeout: self.timeout.or(other.timeout),
+            trust_ids: self.trust_ids || other.trust_ids,
         }
     }
 

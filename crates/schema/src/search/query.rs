@@ -82,8 +82,8 @@ async fn is_undecodable(
     for (field, bytes) in [(Field::Value, value), (Field::Key, key)] {
         let Some(bytes) = bytes else { continue };
         match decoder.decode(topic, field, bytes, headers).await {
-            Some(Err(failure)) if failure.schema_id.is_none() => {
-                outcome = Err(NotCompared::Failed(failure.error))
+            Some(Err(failure)) if failure.is_registry_failure => {
+                outcome = Err(NotCompared::Failed(failure.error));
             }
             Some(Err(_)) => return Ok(true),
             // Plain keys are usual beside values that have a schema.

@@ -45,7 +45,9 @@ impl Mock {
         Self { decoder, requests }
     }
 
-    fn serving(response: Value) -> Self {
+    /// Has this schema under every id, and under the subject of the values of the topic `t`.
+    fn serving(mut response: Value) -> Self {
+        response["subject"] = "t-value".into();
         Self::new(move |_| (200, response.to_string()))
     }
 
@@ -83,6 +85,7 @@ fn config(listener: &TcpListener, timeout: Duration) -> RegistryConfig {
         credentials,
         ca_file: None,
         timeout,
+        trusts_ids: false,
     }
 }
 
@@ -151,20 +154,22 @@ async fn avro_payloads_are_limited() {
     list.rejects(&[0, 0], "longer than").await;
     list.rejects(&vec![0; 5 << 20], "larger than 4 MiB").await;
     Mock::avro(record("Endless", &[json!("Endless")])).rejects(&[], "levels deep").await;
-    Mock::avro(json!({"type": "array", "items": "null"})).rejects(&varint(1 << 40), "needs more than").await;
-    Mock::avro(record("Blob", &[json!("bytes")])).rejects(&varint(1 << 40), "needs more than").await;
+    Mock::avro(json!({"type": "array", "items": "null"}))
+        .rejects(&varint(1 << 40), "more than 16777216 items")
+        .await;
+    Mock::avro(record("Blob", &[json!("bytes")])).rejects(&varint(1 << 40), "shorter than").await;
 
     // Each record holds the previous one twice, so an empty payload stands for 2^30 long names.
     let leaf = json!({"type": "record", "name": "R0", "fields": [{"name": "n".repeat(256), "type": "null"}]});
     let doubled =
         (1..30).fold(leaf, |inner, n| record(&format!("R{n}"), &[inner, json!(format!("R{}", n - 1))]));
-    Mock::avro(doubled).rejects(&[], "needs more than").await;
+    Mock::avro(doubled).rejects(&[], "larger than 32 MiB").await;
 
     let decimal = |scale: u64| {
         Mock::avro(json!({"type": "bytes", "logicalType": "decimal", "precision": scale, "scale": scale}))
     };
     assert_eq!(decimal(3).decode(1, &[0xfb]).await, r#""-0.005""#);
-    assert_eq!(decimal(1 << 40).decode(1, &[5]).await, r#""5E-1099511627776""#);
+    assert_eq!(decimal(1 << 30).decode(1, &[5]).await, r#""5E-1073741824""#);
     decimal(3).rejects(&vec![1; 100_000], "more than 8192 bits").await;
     let timestamp = Mock::avro(json!({"type": "long", "logicalType": "timestamp-millis"}));
     assert_eq!(timestamp.decode(1, &varint(usize::MAX)).await, i64::MIN.to_string());
@@ -176,10 +181,7 @@ async fn avro_schemas_are_limited() {
     assert_eq!(Mock::avro(nested(125, json!("int"))).decode(1, &[0]).await, "[]");
     Mock::serving(json!({"schema": "[".repeat(100_000)})).rejects(&[], "recursion limit").await;
     Mock::avro(record(&"n".repeat(1000), &[])).rejects(&[], "longer than 256").await;
-    let wide = record("Wide", &vec![json!("null"); 10_000]);
-    Mock::avro((0..30).fold(wide, |inner, n| record(&format!("R{n}"), &[inner])))
-        .rejects(&[], "too many")
-        .await;
+    Mock::avro(json!(vec!["int"; 400_000])).rejects(&[], "more than 400000 types").await;
 
     let mut aliased = record("Aliased", &vec![json!("null"); 5000]);
     aliased["aliases"] = (0..50_000).map(|n| format!("a{n}")).collect();
@@ -259,7 +261,7 @@ async fn references_are_fetched_once_and_limited() {
             .iter()
             .map(|name| json!({"name": name, "subject": format!("s/{name}"), "version": 1}))
             .collect();
-        json!({"schema": schema.to_string(), "references": references}).to_string()
+        json!({"subject": "t-value", "schema": schema.to_string(), "references": references}).to_string()
     };
     let responses = HashMap::from([
         ("/schemas/ids/1", refer(json!(["A", "B"]), &["A", "B"])),

@@ -285,6 +285,7 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
                 ("Registry password file", file(&registry.password_file)),
                 ("Registry CA file", file(&registry.ca_file)),
             ]);
+            rows.extend(registry.trust_ids.then(|| ("Registry ids", "trusted".to_owned())));
         }
         if let Some(provider) = &context.login {
             rows.extend([

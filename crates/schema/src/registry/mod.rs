@@ -1,8 +1,10 @@
-//! The client of a Confluent-compatible schema registry. It only reads.
+//! The client of a Confluent-compatible schema registry. It only reads. `sources` decides what to request for a schema.
 //!
 //! Must never: follow a redirect, which would carry the credentials elsewhere; quote a response, which may echo them.
 
-use std::collections::HashSet;
+mod sources;
+
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -11,18 +13,16 @@ use chronik_http::{ReadError, Route, root_cause};
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
 use reqwest::{Client, StatusCode, Url};
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 
-use crate::schema::{Format, Source};
-use crate::{SchemaId, protobuf};
+pub(crate) use self::sources::Registered;
 
 /// The largest response, and the largest schema including its references, in bytes.
 const MAX_BYTES: usize = 4 << 20;
-/// How many other schemas one may refer to, directly or indirectly.
-const MAX_REFERENCES: usize = 256;
 /// How long no request is sent after all addresses have failed. Otherwise each schema id would wait for its own timeout.
 const PAUSE: Duration = Duration::from_secs(30);
+/// How long it is remembered that a subject is missing or unknown.
+const ABSENCE_LIFETIME: Duration = Duration::from_secs(30);
 
 /// Records outlive the soft deletion of their schemas.
 const DELETED: (&str, &str) = ("deleted", "true");
@@ -38,6 +38,8 @@ pub struct RegistryConfig {
     pub ca_file: Option<PathBuf>,
     /// How long one request may take.
     pub timeout: Duration,
+    /// Whether all bytes that start like a schema id have one, whatever the subjects suggest.
+    pub trusts_ids: bool,
 }
 
 /// A user name and a password, or an API key and its secret.
@@ -49,28 +51,6 @@ pub struct Credentials {
     pub password: String,
 }
 
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Response {
-    schema: String,
-    /// Begins with `:.CONTEXT:` outside the default context.
-    subject: Option<String>,
-    schema_type: Option<String>,
-    references: Option<Vec<Reference>>,
-}
-
-#[derive(Deserialize)]
-struct SubjectVersion {
-    subject: String,
-}
-
-#[derive(Deserialize)]
-struct Reference {
-    name: String,
-    subject: String,
-    version: i32,
-}
-
 pub(crate) struct Registry {
     http: Client,
     /// For the addresses that must not pass through a proxy, if there are any.
@@ -79,6 +59,10 @@ pub(crate) struct Registry {
     credentials: Option<Credentials>,
     /// The last failure of all addresses, and its time.
     outage: Mutex<Option<(String, Instant)>>,
+    /// The results of [`Self::has_subject`], and their times.
+    subjects: Mutex<HashMap<String, (Option<bool>, Instant)>>,
+    /// See [`RegistryConfig::trusts_ids`].
+    pub trusts_ids: bool,
 }
 
 /// Checks the value of [`RegistryConfig::urls`]. The error does not quote it, because it may contain a password.
@@ -98,6 +82,11 @@ fn parse_urls(urls: &str) -> Result<Vec<Url>> {
     parsed
         .collect::<Option<_>>()
         .context("the schema registry URL is not valid; write it like https://registry:8081")
+}
+
+/// Returns `eu` for `.eu` and `:.eu:`. The default context has the empty name.
+fn context_name(context: &str) -> &str {
+    context.trim_matches(':').trim_start_matches('.')
 }
 
 fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client> {
@@ -128,88 +117,74 @@ impl Registry {
             .any(|url| Route::to(url) == Route::Direct)
             .then(|| client(&config, &urls, Route::Direct));
         let direct = direct.transpose()?;
-        Ok(Self { http, direct, urls, credentials: config.credentials, outage: Mutex::default() })
+        let RegistryConfig { credentials, trusts_ids, .. } = config;
+        Ok(Self {
+            http,
+            direct,
+            urls,
+            credentials,
+            outage: Mutex::default(),
+            subjects: Mutex::default(),
+            trusts_ids,
+        })
     }
 
-    /// Fetches a schema and those that it refers to. Each source follows its references, so the schema itself is the last.
-    pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<(Format, Vec<Source>)> {
-        let root = match id {
-            SchemaId::Guid(guid) => self.get(&["schemas", "guids", &guid.to_string()], &[]).await?,
-            SchemaId::Number(number) => self.get_by_id(&number.to_string(), subject).await?,
-        };
-        let root: Response = root.with_context(|| format!("the schema registry has no schema {id}"))?;
-        let format = match root.schema_type.as_deref() {
-            None | Some("AVRO") => Format::Avro,
-            Some("PROTOBUF") => Format::Protobuf,
-            Some("JSON") => return Ok((Format::Json, Vec::new())),
-            Some(_) => bail!("the schema is not Avro, Protobuf or JSON Schema"),
-        };
-
-        let (mut sources, mut seen, mut bytes) = (Vec::new(), HashSet::new(), root.size());
-        let mut pending = vec![root.into_pending(String::new())];
-        while let Some((_, references)) = pending.last_mut() {
-            let Some(Reference { name, subject, version }) = references.next() else {
-                sources.extend(pending.pop().map(|(source, _)| source));
-                continue;
-            };
-            if (format == Format::Protobuf && protobuf::is_built_in(&name)) || !seen.insert(name.clone()) {
-                continue;
-            }
-            if seen.len() > MAX_REFERENCES {
-                bail!("the schema has more than {MAX_REFERENCES} references");
-            }
-            let version = if version == -1 { "latest".to_owned() } else { version.to_string() };
-            let found: Option<Response> =
-                self.get(&["subjects", &subject, "versions", &version], &[DELETED]).await?;
-            let found = found.with_context(|| format!("the schema refers to version {version} of subject {subject}, which the registry does not have"))?;
-            bytes += found.size();
-            if bytes > MAX_BYTES {
-                bail!("the schema and its references exceed {} MiB", MAX_BYTES >> 20);
-            }
-            pending.push(found.into_pending(name));
-        }
-        Ok((format, sources))
-    }
-
-    async fn get_by_id(&self, id: &str, subject: &str) -> Result<Option<Response>> {
-        let (path, query) = (["schemas", "ids", id], ("subject", subject));
-        let Some(mut schema): Option<Response> = self.get(&path, &[query]).await? else {
-            // The producer may name its subjects after records instead of topics.
-            return self.get(&path, &[]).await;
-        };
-        // Before version 8.0, Confluent's registry does not say in which context it has found the schema.
-        if schema.subject.is_none()
-            && schema.references.iter().flatten().any(|it| !it.subject.starts_with(":."))
+    /// Whether a subject exists, or has existed; `None` if the registry does not report it.
+    pub async fn has_subject(&self, subject: String) -> Option<bool> {
+        let previous = self.subjects.lock().get(&subject).copied();
+        if let Some((exists, since)) = previous
+            && (exists == Some(true) || since.elapsed() < ABSENCE_LIFETIME)
         {
-            match self
-                .get::<Vec<SubjectVersion>>(&["schemas", "ids", id, "versions"], &[query, DELETED])
-                .await
-            {
-                Ok(versions) => schema.subject = versions.into_iter().flatten().next().map(|it| it.subject),
-                // The route may be missing or forbidden. That matters only if there are contexts.
-                Err(error) => {
-                    let contexts = self.get::<Vec<String>>(&["contexts"], &[]).await;
-                    if self.is_down()
-                        || contexts.is_ok_and(|all| all.into_iter().flatten().any(|name| name != "."))
-                    {
-                        bail!("the context of its references is unknown: {error}");
-                    }
-                }
-            }
+            return exists;
         }
-        Ok(Some(schema))
+        let path = ["subjects", &subject, "versions"];
+        let exists = match self.get_optional::<Vec<IgnoredAny>>(&path, &[DELETED]).await {
+            Ok(versions) => Some(versions.is_some()),
+            Err(_) => previous.and_then(|(exists, _)| exists),
+        };
+        self.subjects.lock().insert(subject, (exists, Instant::now()));
+        exists
+    }
+
+    /// Returns the context that the URL selects with `/contexts/.NAME`, without its dot.
+    fn url_context(&self) -> Option<&str> {
+        let (_, name) = self.urls.first()?.path().trim_end_matches('/').rsplit_once("/contexts/")?;
+        Some(context_name(name))
     }
 
     fn is_down(&self) -> bool {
         self.outage.lock().as_ref().is_some_and(|(_, since)| since.elapsed() < PAUSE)
     }
 
-    /// Returns `None` for status 404.
+    /// Returns `None` for status 404. If all addresses fail, no request is sent for [`PAUSE`].
     async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Option<T>> {
+        self.try_addresses(path, query).await.map_err(|failure| {
+            if let Failure::Registry(error) = &failure {
+                *self.outage.lock() = Some((error.clone(), Instant::now()));
+            }
+            failure.into_error()
+        })
+    }
+
+    /// Like [`Self::get`], for a route that a registry may lack or restrict. Its failure does not delay other requests.
+    async fn get_optional<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+    ) -> Result<Option<T>> {
+        self.try_addresses(path, query).await.map_err(Failure::into_error)
+    }
+
+    async fn try_addresses<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+    ) -> Result<Option<T>, Failure> {
         if let Some((error, since)) = &*self.outage.lock()
             && since.elapsed() < PAUSE
         {
-            bail!("{error}");
+            // This is no new failure of the registry, so it does not extend the pause.
+            return Err(Failure::Schema(error.clone()));
         }
         let mut error = String::new();
         for base in &self.urls {
@@ -223,12 +198,11 @@ impl Registry {
             let failure = |why: &str| format!("the schema registry at {base} {why}");
             match self.request(url).await {
                 Ok(response) => return Ok(response),
-                Err(Failure::Schema(why)) => bail!(failure(&why)),
+                Err(Failure::Schema(why)) => return Err(Failure::Schema(failure(&why))),
                 Err(Failure::Registry(why)) => error = failure(&why),
             }
         }
-        *self.outage.lock() = Some((error.clone(), Instant::now()));
-        Err(anyhow!(error))
+        Err(Failure::Registry(error))
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url) -> Result<Option<T>, Failure> {
@@ -279,40 +253,24 @@ impl Registry {
     }
 }
 
-impl Response {
-    /// The prefix of the subjects in the schema's context.
-    fn context(&self) -> &str {
-        let subject = self.subject.as_deref().unwrap_or_default();
-        let end = subject.strip_prefix(":.").and_then(|rest| rest.find(':'));
-        end.map_or("", |end| &subject[..end + ":.:".len()])
-    }
+/// The registry has not given a usable response, so it is unknown whether it has the schema.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(crate) struct RegistryFailure(String);
 
-    fn size(&self) -> usize {
-        let references = self.references.iter().flatten();
-        self.schema.len()
-            + self.context().len()
-            + references.map(|one| size_of::<Reference>() + one.name.len() + one.subject.len()).sum::<usize>()
-    }
-
-    /// A reference without a context is in that of the schema.
-    fn into_pending(self, name: String) -> (Source, impl Iterator<Item = Reference>) {
-        let context = self.context().to_owned();
-        let qualify = move |mut reference: Reference| {
-            if !reference.subject.starts_with(":.") {
-                reference.subject.insert_str(0, &context);
-            }
-            reference
-        };
-        (Source { name, text: self.schema }, self.references.into_iter().flatten().map(qualify))
-    }
-}
-
-/// Why a request failed, as the end of a sentence about the registry.
+/// Why a request failed. For one address, the text is the end of a sentence about the registry.
 enum Failure {
     /// Other schemas may still be available.
     Schema(String),
     /// Any request to this address would fail.
     Registry(String),
+}
+
+impl Failure {
+    fn into_error(self) -> anyhow::Error {
+        let (Self::Schema(why) | Self::Registry(why)) = self;
+        RegistryFailure(why).into()
+    }
 }
 
 impl From<reqwest::Error> for Failure {

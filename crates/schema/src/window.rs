@@ -1,0 +1,57 @@
+//! The windows that Kafka Streams appends to serialized keys, as big-endian milliseconds. Pure.
+
+use crate::json::{Json, Outcome};
+use crate::scalars::{self, MILLISECOND};
+
+/// The end of a windowed key.
+#[derive(Clone, Copy)]
+pub(crate) enum Window {
+    /// A time window. The key does not have its size.
+    Time { start: i64 },
+    /// An entry in the changelog of a window store. The sequence number distinguishes the records of a join.
+    Stored { start: i64, sequence: i32 },
+    /// A session, also in the changelog of a session store. The key has the end first.
+    Session { start: i64, end: i64 },
+}
+
+impl Window {
+    /// Returns each window with which `key` can end, and the length of the key without it.
+    pub fn candidates(key: &[u8]) -> impl Iterator<Item = (usize, Self)> {
+        let time = || split_time(key).map(|(rest, start)| (rest.len(), Self::Time { start }));
+        let stored = || {
+            let (rest, sequence) = key.split_last_chunk()?;
+            let (sequence, (rest, start)) = (i32::from_be_bytes(*sequence), split_time(rest)?);
+            (sequence >= 0).then_some((rest.len(), Self::Stored { start, sequence }))
+        };
+        let session = || {
+            let (rest, start) = split_time(key)?;
+            let (rest, end) = split_time(rest)?;
+            (start <= end).then_some((rest.len(), Self::Session { start, end }))
+        };
+        [time(), stored(), session()].into_iter().flatten()
+    }
+
+    pub fn write(self, json: &mut Json) -> Outcome {
+        json.object(|json| {
+            let (Self::Time { start } | Self::Stored { start, .. } | Self::Session { start, .. }) = self;
+            json.key("start")?.scalar(text(start))?;
+            match self {
+                Self::Time { .. } => Ok(()),
+                Self::Stored { sequence, .. } => json.key("sequence")?.scalar(sequence),
+                Self::Session { end, .. } => json.key("end")?.scalar(text(end)),
+            }
+        })
+    }
+}
+
+/// Splits off a time between the years 1970 and 9999.
+fn split_time(bytes: &[u8]) -> Option<(&[u8], i64)> {
+    const YEAR_10000: i64 = 253_402_300_800_000;
+    let (rest, time) = bytes.split_last_chunk()?;
+    let time = i64::from_be_bytes(*time);
+    (0..YEAR_10000).contains(&time).then_some((rest, time))
+}
+
+fn text(milliseconds: i64) -> Option<String> {
+    scalars::timestamp(i128::from(milliseconds) * MILLISECOND)
+}
