@@ -214,7 +214,7 @@ def test_transactions_are_read_as_librdkafka_reads_them(cluster, topic):
         "d1",
         "d2",
     ]
-    found, summary = search(cluster, topic, "--text", "b")
+    found, summary = search(cluster, topic, "--text", "d", code=INCOMPLETE)
     assert (found, [(one["code"], one["offset"], one["end_offset"]) for one in summary["not_read"]]) == (
         [],
         [("open_transaction", 9, 11)],
@@ -239,14 +239,11 @@ def test_a_key_is_found_where_each_client_puts_it(cluster, topic):
         found, summary = search(cluster, topic, "--key-hex", key.hex())
         places = {one["value"]: one["partition"] for one in found}
         assert len(found) == 5 and places["chronikctl"] == places["murmur2_random"] == chosen[key]
-        assert set(summary["partitions"]) == set(places.values())
-        assert {one["partition"] for one in summary["not_read"]} == set(range(7)) - set(places.values())
+        assert (summary["partitions"], summary["not_read"]) == (list(range(7)), [])
 
     ctl(cluster.nodes[0], f"topic alter {topic} --partitions 11 --yes")
     until(lambda: len(cluster.partitions(topic, cluster.nodes[0])) == 11, "the partitions are added")
-    done = run(cluster, "search", topic, "--key", "order-17")
-    assert done.stdout.count(b"\n") < 5 and b"--all-partitions" in done.stderr
-    for wider in (["--all-partitions"], ["--earlier-partitions", 7]):
+    for wider in ([], ["--all-partitions"], ["--earlier-partitions", 7]):
         assert len(values(cluster, "search", topic, "--key", "order-17", *wider)) == 5
 
 
@@ -254,12 +251,12 @@ def test_a_filter_is_understood_or_rejected(cluster, topic):
     create(cluster, topic)
     order = '{"items": [{"sku": "A"}, {"sku": "B*"}]}'
     run(cluster, "produce", topic, stdin=f"{order}\nplain text\n".encode())
-    assert values(cluster, "search", topic, "--field", "items[1].sku=B*") == [order]
-    assert values(cluster, "search", topic, "--field", "items[1].sku=A") == []
+    assert values(cluster, "search", topic, "--field", "items[1].sku=B*", code=INCOMPLETE) == [order]
+    assert values(cluster, "search", topic, "--field", "items[1].sku=A", "--until-offset", 1) == []
     for field, cause in [("items[-1].sku=A", b"an index"), ("items.sku==A", b"a single ="), ("items.sku=A*", b"wildcards")]:
         assert cause in run(cluster, "search", topic, "--field", field, code=USAGE).stderr
-    assert b"not JSON" not in run(cluster, "search", topic, "--field", "id=1").stderr
-    assert b"not JSON" in run(cluster, "search", topic, "--field", "id=1", "--offset", 1).stderr
+    done = run(cluster, "search", topic, "--field", "id=1", code=INCOMPLETE)
+    assert b"Not compared: 1 record, first at 0:1: the value is not JSON" in done.stderr
 
 
 def test_expired_records_are_written_only_when_confirmed(cluster, topic, tmp_path):

@@ -164,7 +164,7 @@ def test_avro_with_references_and_logical_types(single, registry, client, run):
     assert list(first["value_decoded"]["data"]) == list(shown)
     assert [path for path, _ in registry.reads].count(f"/schemas/ids/3?subject={topic}-value") == 1
     text = run("topic", "consume", topic).stdout
-    assert '  "order-1"  {"f0":"é\\u001b[2J\\u009b","f1":' in text and text.replace("\n", "").isprintable()
+    assert '  "order-1" (decoded: Avro schema 2)  {"f0":"é\\u001b[2J\\u009b","f1":' in text and text.replace("\n", "").isprintable()
 
 
 def proto_file(name, package, imports, body):
@@ -307,10 +307,13 @@ def test_undecodable_records_stay_and_all_are_written_back_unchanged(single, cli
     assert "cannot be read as JSON" in cut["value_decoded"]["error"]
     assert unknown["value_decoded"] == {"schema_id": 99, "error": "the schema registry has no schema 99"}
     assert [name for line in others for name in line if "decoded" in name] == []
-    assert "cabc (not decoded: the schema registry has no schema 99)" in run("topic", "consume", topic).stdout
+    text = run("topic", "consume", topic).stdout
+    assert "cabc (not decoded: the schema registry has no schema 99)" in text
+    assert '{"note":"call back"} (decoded: JSON schema 1)\n' in text and "  plain\n" in text
     formatted = run("topic", "consume", topic, "--format", "value")
     assert formatted.stdout.startswith('{"note":"call back"}\n') and len(formatted.stdout.splitlines()) == len(values)
     assert "The value at 0:2 is not decoded: the schema registry has no schema 99." in formatted.stderr
+    assert "The value at 0:3 has no schema" in formatted.stderr
     assert "decoded" not in run("topic", "consume", topic, "--no-decode", "-o", "json").stdout
     assert run("topic", "consume", topic, "--raw", "--format", "%s", "--limit", 1).stdout.encode() == good["value"]
 
@@ -341,11 +344,15 @@ def test_search_compares_decoded_fields_and_counts_the_records_that_it_cannot_de
     assert search("--text", "Rome") == ([1], [])
     assert search("--field", "total>90071992547409.92", "--until-offset", 3) == ([1], [])
     assert search("--field", "city!=Oslo", "--limit", 2) == ([1, 2], [])
-    assert search("--field", "city=Rome", "--no-decode") == ([], [])
-    found, (text,) = search("--field", "total=9.5", "--until-offset", 4)
+    assert search("--field", "city=Rome", "--no-decode", code=10)[0] == []
+    found, (text,) = search("--field", "total=9.5", "--until-offset", 4, code=10)
     assert found == [2] and (text["records"], text["offset"]) == (1, 3)
     found, (_, unknown) = search("--field", "total=9.5", code=10)
     assert found == [2] and "has no schema 99" in unknown["reason"]
+    assert search("--undecodable") == ([3, 4], [])
+    with Registry() as denying:
+        found, (denied,) = search("--undecodable", "--until-offset", 4, "--schema-registry", denying.url, code=10)
+    assert found == [3] and denied["records"] == 3
     raw = run("topic", "search", topic, "--field", "city=Rome", "--format", "hex", code=10)
     assert raw.stdout.startswith("0:1 ") and "Not compared: 1 record, first at 0:4" in raw.stderr
 
@@ -373,7 +380,7 @@ def test_top_decodes_with_the_contexts_registry(single, client, run, tmp_path):
     with top(single, "--context", "test", HOME=str(tmp_path), XDG_CONFIG_HOME="") as terminal:
         select(terminal, "4", topic)
         terminal.press("r")
-        terminal.wait("Avro schema 1", '"city": "Oslo"', "not decoded: the schema registry has no schema 99", "63 61 62 63")
+        terminal.wait("decoded: Avro schema 1", '"city": "Oslo"', "not decoded: the schema registry has no schema 99", "63 61 62 63")
 
 
 def test_the_registry_of_a_flag_or_variable_overrides_the_contexts(single, registry, client, run, tmp_path):

@@ -20,9 +20,14 @@ impl Scan<'_> {
         notify(self.console, self.is_structured, message);
     }
 
+    /// Whether the scan can take long without printing a record.
+    fn is_selective(&self) -> bool {
+        self.filter.is_some() || self.range.until().is_some()
+    }
+
     pub(super) fn show_progress(&mut self) {
         let is_due = !self.is_structured && self.last_progress.elapsed() >= PROGRESS_INTERVAL;
-        if self.filter.is_none() || !(self.console.rewrites() || (is_due && !self.range.follow)) {
+        if !self.is_selective() || !(self.console.rewrites() || (is_due && !self.range.follow)) {
             return;
         }
         self.last_progress = Instant::now();
@@ -39,7 +44,7 @@ impl Scan<'_> {
     }
 
     pub(super) fn clear_progress(&self) {
-        if self.filter.is_some() && self.console.rewrites() {
+        if self.is_selective() && self.console.rewrites() {
             self.console.progress("");
         }
     }
@@ -47,6 +52,9 @@ impl Scan<'_> {
     /// Writes the summary to standard error. `topic consume` does so only if something was not read.
     pub(super) fn report(&self) -> Result<(), CommandError> {
         let is_search = self.filter.is_some();
+        if !is_search {
+            self.clear_progress();
+        }
         if self.is_structured {
             if is_search || !self.summary.not_read.is_empty() {
                 let envelope = Envelope { kind: "ReadSummary".into(), version: 2, body: &self.summary };
