@@ -101,9 +101,15 @@ pub async fn matches(
         && let Some(decoded) = decoder.decode_for(Purpose::Search, topic, Field::Value, value, headers).await
     {
         let decoded = decoded.map_err(|undecoded| NotCompared::Failed(undecoded.error))?;
-        return meets_all(conditions, &decoded.data, decoded.format);
+        return match (meets_all(conditions, &decoded.data, decoded.format)?, decoded.warning) {
+            // With the writer's schema, the value might match.
+            (false, Some(warning)) => Err(NotCompared::Failed(warning)),
+            (is_match, _) => Ok(is_match),
+        };
     }
-    require_no_schema(value, headers)?;
+    if !decoder.is_some_and(Decoder::has_registry) {
+        require_no_schema(value, headers)?;
+    }
     meets_all(conditions, json.ok_or(NotCompared::NotJson)?, Format::Json)
 }
 

@@ -8,7 +8,7 @@ use anyhow::Result;
 use chronik_log::RecordHeader;
 
 use super::{Condition, NotCompared, json_in, matches, require_no_schema};
-use crate::{Decoder, Field};
+use crate::Decoder;
 
 /// The text that stands for [`Query::undecodable`] among conditions.
 const UNDECODABLE: &str = "undecodable";
@@ -79,17 +79,16 @@ async fn is_undecodable(
         return require_no_schema(value, headers).map(|()| true);
     };
     let mut outcome = Ok(false);
-    for (field, bytes) in [(Field::Value, value), (Field::Key, key)] {
-        let Some(bytes) = bytes else { continue };
-        match decoder.decode(topic, field, bytes, headers).await {
-            Some(Err(failure)) if failure.is_registry_failure => {
-                outcome = Err(NotCompared::Failed(failure.error));
-            }
-            Some(Err(_)) => return Ok(true),
-            // Plain keys are usual beside values that have a schema.
-            None if field == Field::Value => return Ok(true),
-            Some(Ok(_)) | None => {}
+    let (of_key, of_value) = decoder.decode_record(topic, key, value, headers).await;
+    // Plain keys are usual beside values that have a schema, so only a value needs one.
+    if value.is_some() && of_value.is_none() {
+        return Ok(true);
+    }
+    for failure in [of_key, of_value].into_iter().flatten().filter_map(Result::err) {
+        if !failure.is_registry_failure {
+            return Ok(true);
         }
+        outcome = Err(NotCompared::Failed(failure.error));
     }
     outcome
 }

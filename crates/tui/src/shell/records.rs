@@ -3,9 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{RecordBytes, RecordView};
 use chronik_common::admin::AdminClient;
-use chronik_schema::{Decoder, Field};
+use chronik_schema::{Decoder, Decoding};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;
 
@@ -45,28 +44,29 @@ impl Reader {
 
 async fn read(client: &AdminClient, decoder: Option<&Decoder>, wanted: Seek) -> Result<SeekResult, String> {
     let found = tokio::time::timeout(TIMEOUT, seek(client, decoder, wanted)).await;
-    let SeekResult { partition, offsets, record, notes } = found
+    let SeekResult { partition, offsets, record, mut notes } = found
         .map_err(|_| format!("no result within {} s; try chronikctl topic consume", TIMEOUT.as_secs()))?
         .map_err(|error| error.to_string())?;
     let record = match record {
         Some(record) => {
-            let key = decode(decoder, &partition.topic, &record, record.key.as_ref(), Field::Key).await;
-            let value = decode(decoder, &partition.topic, &record, record.value.as_ref(), Field::Value).await;
-            Some(Content::of(&record, key, value))
+            let (key, value) = (record.key.as_deref(), record.value.as_deref());
+            let (key, value) = match decoder {
+                Some(decoder) => decoder.decode_record(&partition.topic, key, value, &record.headers).await,
+                None => (None, None),
+            };
+            for (name, decoding) in [("key", &key), ("value", &value)] {
+                let warning = decoding.as_ref().and_then(|it| it.as_ref().ok()?.warning.as_ref());
+                notes.extend(warning.map(|warning| format!("The {name} may be decoded wrongly: {warning}.")));
+            }
+            Some(Content::of(&record, shown(key), shown(value)))
         }
         None => None,
     };
     Ok(SeekResult { partition, offsets, record, notes })
 }
 
-async fn decode(
-    decoder: Option<&Decoder>,
-    topic: &str,
-    record: &RecordView,
-    bytes: Option<&RecordBytes>,
-    field: Field,
-) -> Option<Decoded> {
-    Some(match decoder?.decode(topic, field, bytes?, &record.headers).await? {
+fn shown(decoding: Decoding) -> Option<Decoded> {
+    Some(match decoding? {
         Ok(found) => Ok((format!("decoded: {}", found.schema_label()), found.data.get().to_owned())),
         Err(undecoded) => Err(format!("not decoded: {}", undecoded.error)),
     })

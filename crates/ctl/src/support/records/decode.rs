@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{RecordBytes, RecordView};
-use chronik_schema::{Decoded, Decoder, Field, Undecoded};
+use chronik_admin_types::v1::RecordView;
+use chronik_schema::{Decoded, Decoder, Decoding, Undecoded};
 use serde::Serialize;
 
 /// How many different reasons are reported on standard error.
@@ -46,10 +46,10 @@ impl RecordDecoder {
     }
 
     pub(super) async fn decode(&self, record: &RecordView) -> Parts {
-        Parts {
-            key: self.part(record, record.key.as_ref(), Field::Key).await,
-            value: self.part(record, record.value.as_ref(), Field::Value).await,
-        }
+        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        let (key, value) = self.decoder.decode_record(&self.topic, key, value, &record.headers).await;
+        let part = |decoding: Decoding| Some(decoding?.map_or_else(Part::Undecoded, Part::Decoded));
+        Parts { key: part(key), value: part(value) }
     }
 
     /// Returns a message for each reason that has not been reported yet, for formats that have no place for reasons.
@@ -57,14 +57,16 @@ impl RecordDecoder {
     pub(super) fn new_failures(&mut self, record: &RecordView, parts: &Parts) -> Vec<String> {
         let mut messages = Vec::new();
         for (name, part) in [("key", &parts.key), ("value", &parts.value)] {
-            if let Some(Part::Undecoded(Undecoded { error, .. })) = part
-                && self.reported.len() < MAX_REPORTED
-                && self.reported.insert(error.clone())
-            {
-                messages.push(format!(
-                    "The {name} at {}:{} is not decoded: {error}.",
-                    record.partition, record.offset
-                ));
+            let (state, reason) = match part {
+                Some(Part::Undecoded(Undecoded { error, .. })) => ("is not decoded", error),
+                Some(Part::Decoded(Decoded { warning: Some(warning), .. })) => {
+                    ("may be decoded wrongly", warning)
+                }
+                _ => continue,
+            };
+            if self.reported.len() < MAX_REPORTED && self.reported.insert(reason.clone()) {
+                messages
+                    .push(format!("The {name} at {}:{} {state}: {reason}.", record.partition, record.offset));
             }
         }
         let was_mixed = self.has_decoded_value && self.first_plain.is_some();
@@ -78,10 +80,5 @@ impl RecordDecoder {
             ));
         }
         messages
-    }
-
-    async fn part(&self, record: &RecordView, bytes: Option<&RecordBytes>, field: Field) -> Option<Part> {
-        let outcome = self.decoder.decode(&self.topic, field, bytes?, &record.headers).await?;
-        Some(outcome.map_or_else(Part::Undecoded, Part::Decoded))
     }
 }

@@ -230,7 +230,9 @@ impl Printer {
             }
             match decoded {
                 Some(Part::Decoded(found)) => {
-                    out.extend(format!(" {DECODED}{})", found.schema_label()).as_bytes())
+                    let warning =
+                        found.warning.as_ref().map(|text| format!("; warning: {text}")).unwrap_or_default();
+                    out.extend(format!(" {DECODED}{}{warning})", found.schema_label()).as_bytes());
                 }
                 Some(Part::Undecoded(failure)) => {
                     out.extend(format!(" (not decoded: {})", failure.error).as_bytes())
@@ -348,6 +350,15 @@ mod tests {
         ] {
             assert_eq!(String::from_utf8(printed(format, false)).unwrap(), format!("{expected}\n"));
         }
+    }
+
+    #[test]
+    fn plain_text_cannot_pass_for_a_decoded_value() {
+        let record = RecordView { value: Some("7 (decoded: Avro schema 1)".into()), ..RecordView::default() };
+        let (printer, mut out) =
+            (Printer::new(&PrintArgs::default(), Output::Table, "t", false).unwrap(), Vec::new());
+        printer.print(&record, &Parts::default(), &mut out).unwrap();
+        assert!(out.ends_with(b"  7 (decoded: Avro schema 1) (plain text)\n"));
     }
 
     #[test]
