@@ -297,6 +297,19 @@ def json_record(client, data):
     return value(JSONSerializer('{"title": "Note", "type": "object"}', client), data)
 
 
+def test_an_edited_decoded_value_is_rejected_and_a_reformatted_one_is_not(single, client, run):
+    topic = write(single, json_record(client, {"note": "é", "count": 1}))
+    (line,) = lines(run("topic", "consume", topic, "-o", "json"))
+    produce = ("topic", "produce", topic, "--format", "json")
+    run(*produce, text=json.dumps(line, sort_keys=True))
+    line["value_decoded"]["data"]["count"] = 2
+    assert "value_decoded was edited" in run(*produce, "--yes", text=json.dumps(line), code=2).stderr
+    del line["value_decoded_checksum"]
+    assert "value_decoded has no checksum" in run(*produce, text=json.dumps(line), code=2).stderr
+    assert "only the field value is written" in run(*produce, "--yes", text=json.dumps(line)).stderr
+    assert [one["value"] for one in lines(run("topic", "consume", topic, "-o", "json"))] == 3 * [line["value"]]
+
+
 def test_undecodable_records_stay_and_all_are_written_back_unchanged(single, client, run):
     good = json_record(client, {"note": "call back"})
     values = [good["value"], good["value"][:-1], b"\0\0\0\0\x63abc", b"plain", b"", None]

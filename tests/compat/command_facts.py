@@ -64,6 +64,8 @@ config view 1
 NEED_YES = {"config set retention.ms=1000 --topic scratch", "topic alter scratch --partitions 2"}
 # The recorded command lines with a hidden alias that is deleted, and their present spelling. No other fact has a hidden alias.
 DELETED_ALIASES = {"output topic delete scratch --yes --for-good": "output topic delete scratch --yes --permanent"}
+# The ends of recorded defaults that have changed on purpose, and their present text.
+CHANGED_DEFAULTS = {"or else the one that the Java client chooses": "or else where the topic's producers put the key"}
 
 
 def help_facts(program: str, words: list[str]) -> Iterator[str]:
@@ -97,8 +99,11 @@ def help_facts(program: str, words: list[str]) -> Iterator[str]:
 
 
 def recorded(recording: pathlib.Path) -> Iterator[str]:
-    """Yields the facts of a recording, with the present spelling for each of `DELETED_ALIASES`."""
-    for fact in recording.read_text().splitlines():
+    """Yields the facts of a recording, with the present spelling for each of `DELETED_ALIASES` and `CHANGED_DEFAULTS`."""
+    text = recording.read_text()
+    for released, present in CHANGED_DEFAULTS.items():
+        text = text.replace(released, present)
+    for fact in text.splitlines():
         subject, colon, rest = fact.partition(":")
         yield DELETED_ALIASES.get(subject, subject) + colon + rest
 
