@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs what the tests of real clients need, by package name and only what is missing:
-# Debian packages, and in tests/ a Python environment, kafkajs, oidc-provider, franz-go, and Kafka's own tools and programs.
+# Debian packages, and in tests/ a Python environment, kafkajs, oidc-provider, franz-go, Java's Avro, and Kafka's own tools and programs.
 # install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, nginx, haproxy,
 # MinIO, packaging and container tools and Kubernetes, for the slow tests.
 # install.sh maintenance: like install.sh, and also all other client libraries, nginx and haproxy; --all includes them.
@@ -237,6 +237,7 @@ once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go
 once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
 once .deps/share-worker clients/go/shareworker/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go share-worker ./shareworker
 java_packages clients/java/pom.xml .deps/kafka
+java_packages clients/java/avro/pom.xml .deps/avro
 once .deps/kafka.jsa clients/java/pom.xml clients/java/run -- class_archive
 if [ "${1:-}" = --all ] || [ "${1:-}" = maintenance ]; then
     java_packages clients/java/kafka3/pom.xml .deps/kafka3

@@ -389,7 +389,7 @@ def test_local_protobuf_schemas_decode_and_search_records_in_commands_and_in_top
 
 def test_top_decodes_with_the_contexts_registry(single, client, run, tmp_path):
     serializer = AvroSerializer(client, '{"type": "record", "name": "R", "fields": [{"name": "city", "type": "string"}]}')
-    topic = write(single, value(serializer, {"city": "Oslo"}) | {"key": b"\0\0\0\0\x63abc"})
+    topic = write(single, value(serializer, {"city": "Oslo"}) | {"key": b"\0\0\0\0\x63abcd"})
     with top(single, "--context", "test", HOME=str(tmp_path), XDG_CONFIG_HOME="") as terminal:
         select(terminal, "4", topic)
         terminal.press("r")

@@ -2,8 +2,10 @@
 //! Confluent's serializers.
 #![expect(clippy::unwrap_used, reason = "test helpers")]
 
+mod avro;
 mod local;
 mod search;
+mod subjects;
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Write};
@@ -19,6 +21,7 @@ use serde_json::{Value, json};
 
 /// A registry on loopback, and a decoder that uses it.
 struct Mock {
+    config: RegistryConfig,
     decoder: Decoder,
     requests: Arc<AtomicUsize>,
 }
@@ -27,7 +30,8 @@ impl Mock {
     /// `respond` gets the path of a request, and returns the status and the body.
     fn new(respond: impl Fn(&str) -> (u16, String) + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let decoder = Decoder::new(Some(config(&listener, Duration::from_mins(1))), None).unwrap();
+        let config = config(&listener, Duration::from_mins(1));
+        let decoder = Decoder::new(Some(config.clone()), None).unwrap();
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&requests);
         std::thread::spawn(move || {
@@ -42,7 +46,7 @@ impl Mock {
                 let _ = write!(stream, "HTTP/1.0 {status} X\r\nLocation: /elsewhere\r\n\r\n{body}");
             }
         });
-        Self { decoder, requests }
+        Self { config, decoder, requests }
     }
 
     /// Has this schema under every id, and under the subject of the values of the topic `t`.
@@ -332,8 +336,9 @@ async fn a_failed_registry_is_not_queried_for_each_schema() {
     Mock::new(|_| (200, " ".repeat(5 << 20))).rejects(&[], "sent more than 4 MiB").await;
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let decoder = Decoder::new(Some(config(&silent, Duration::from_millis(50))), None).unwrap();
-    Mock { decoder, requests: Arc::default() }.rejects(&[], "did not respond in time").await;
+    let config = config(&silent, Duration::from_millis(50));
+    let decoder = Decoder::new(Some(config.clone()), None).unwrap();
+    Mock { config, decoder, requests: Arc::default() }.rejects(&[], "did not respond in time").await;
 }
 
 #[test]
