@@ -40,13 +40,13 @@ def all_declared():
 
 
 def command_tree(*above):
-    """All commands of chronikctl that do something, as its help tells of them: {"status", "node list", ...}"""
+    """All commands of chronikctl that do something, each with its help: {"status": ..., "node list": ...}"""
     told = subprocess.run([ctl_binary(), *above, "--help"], capture_output=True, text=True, timeout=30, check=True).stdout
     commands = re.findall(r"^(?:Commands|\w.* commands):\n((?:  .+\n)+)", told, re.M)
     if not commands:
-        return {" ".join(above)}
+        return {" ".join(above): told}
     names = [name for name in re.findall(r"^  (\S+)", "".join(commands), re.M) if name != "help"]
-    return set().union(*(command_tree(*above, name) for name in names))
+    return {command: text for name in names for command, text in command_tree(*above, name).items()}
 
 
 def environment(cluster, **more):

@@ -105,7 +105,7 @@ def leaders(cluster):
 
 
 def test_every_command_has_a_session():
-    commands = sessions.command_tree()
+    commands = set(sessions.command_tree())
     written = sessions.all_declared() | set(QUESTIONS) | ALIASES
     assert commands - written == set(), "these commands have no session in any test file"
     assert written - commands == set(), "these commands are no more"
