@@ -1,6 +1,6 @@
 //! The terminal. It is restored on every way out and before Ctrl-Z stops the process, with the title that it had.
 //!
-//! Must never: read or change the terminal from the background.
+//! Must never: take the terminal, or change its modes, from the background.
 
 use std::io::{self, Write};
 use std::mem::ManuallyDrop;
@@ -72,8 +72,8 @@ pub(super) struct Screen {
 }
 
 impl Screen {
-    /// Takes over the terminal and, if wanted, the mouse, with which text can then not be selected. Keys and sizes go to
-    /// `events`.
+    /// Prepares to [take](Self::resume) the terminal and, if wanted, the mouse, with which text can then not be selected.
+    /// Keys and sizes go to `events`.
     pub(super) fn open(mouse: bool, events: Sender<Event>) -> io::Result<Self> {
         panic::set_hook(Box::new(|panic| {
             restore();
@@ -83,7 +83,7 @@ impl Screen {
         // Any other viewport would follow the size that the terminal reports, even if that is 0.
         let options = TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) };
         let terminal = DefaultTerminal::with_options(CrosstermBackend::new(io::stdout()), options)?;
-        let mut screen = Self {
+        Ok(Self {
             terminal: ManuallyDrop::new(terminal),
             area: None,
             title: String::new(),
@@ -92,15 +92,13 @@ impl Screen {
             input: None,
             ctrl_z: Arc::default(),
             job: JobControl::take()?,
-        };
-        screen.take()?;
-        Ok(screen)
+        })
     }
 
     fn take(&mut self) -> io::Result<()> {
         let mut out = io::stdout().lock();
         IS_TAKEN.store(true, SeqCst);
-        enable_raw_mode()?;
+        set_raw_mode()?;
         write!(out, "{KEEP_TITLE}")?;
         execute!(out, EnterAlternateScreen)?;
         if self.mouse {
@@ -114,7 +112,7 @@ impl Screen {
         Ok(())
     }
 
-    /// Takes the terminal again after a stop, once the job is in the foreground. Returns whether a frame is missing.
+    /// Takes the terminal at the start and after a stop, once the job is in the foreground. Returns whether a frame is missing.
     pub(super) fn resume(&mut self) -> io::Result<bool> {
         if !IS_TAKEN.load(SeqCst) && signals::received().is_none() && is_in_foreground() {
             self.take()?;
@@ -138,9 +136,7 @@ impl Screen {
             JobRequest::Signal(JobSignal::Continue) => {
                 if IS_TAKEN.load(SeqCst) && is_in_foreground() {
                     self.area = None;
-                    // The library sets the mode only if it considers it unset.
-                    disable_raw_mode()?;
-                    enable_raw_mode()?;
+                    set_raw_mode()?;
                 }
                 return Ok(());
             }
@@ -184,11 +180,19 @@ impl Screen {
     }
 }
 
+/// Sets raw mode, even if the library considers it set: a shell resets the modes when a job stops.
+fn set_raw_mode() -> io::Result<()> {
+    disable_raw_mode().and_then(|()| enable_raw_mode())
+}
+
 /// Restores the terminal, unless that has been done. The steps fail only if the terminal is gone.
 fn restore() {
     if IS_TAKEN.swap(false, SeqCst) {
-        // This comes first, because it works even if the terminal takes no more output.
-        let _ = disable_raw_mode();
+        // This comes first, because it works even if the terminal takes no more output. In the background, it would stop
+        // the process, and the modes are the shell's.
+        if is_in_foreground() {
+            let _ = disable_raw_mode();
+        }
         let mut out = io::stdout().lock();
         let _ = write!(out, "{GIVE_TITLE_BACK}");
         let _ = execute!(out, EndSynchronizedUpdate, DisableMouseCapture, LeaveAlternateScreen, Show);

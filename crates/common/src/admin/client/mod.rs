@@ -39,6 +39,7 @@ use self::endpoint::Target;
 use self::exchange::{REQUEST_TIMEOUT, Reply, exchange};
 use self::rounds::Rounds;
 use self::transport::Transport;
+use crate::process::signals;
 
 pub(super) use changes::Changes;
 pub(super) use credential::{Credential, Token};
@@ -155,7 +156,7 @@ impl AdminClient {
     ) -> Result<T, AdminError> {
         let is_dry_run = || serde_json::to_value(body).is_ok_and(|body| body["dry_run"] == true);
         let change = target.change.clone().filter(|_| !is_dry_run()).map(Change::begin).transpose()?;
-        let result = self.submit(target, body).await;
+        let result = self.submit(target, body, change.is_some()).await;
         if let Some(change) = change {
             change.end(result.as_ref().err());
         }
@@ -172,10 +173,13 @@ impl AdminClient {
     ///
     /// The error of a load balancer leaves the outcome unknown too. Only a change that is known to be idempotent
     /// is then repeated, for several [`Rounds`].
+    ///
+    /// After a signal, a change that no node can have applied is not sent to another.
     async fn submit<B: Serialize + Sync, T: DeserializeOwned>(
         &self,
         Target { method, path, timeout, is_idempotent, .. }: &Target,
         body: &B,
+        is_change: bool,
     ) -> Result<T, AdminError> {
         let request =
             |http: &reqwest::Client, url| http.request(method.clone(), url).timeout(*timeout).json(body);
@@ -185,6 +189,9 @@ impl AdminClient {
             let mut unreachable = Vec::new();
             let mut refused = None;
             for (index, url) in self.in_order() {
+                if is_change && lost.is_none() && signals::received().is_some() {
+                    return Err(AdminError::Interrupted);
+                }
                 let error = match self.request(url, path, request, &mut rounds).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) => {
