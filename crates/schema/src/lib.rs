@@ -214,8 +214,9 @@ impl Decoder {
     ) -> Result<Decoded, Undecoded> {
         let (Input { purpose, field, .. }, schema) = (input, Arc::clone(schema));
         let (format, schema_id) = (schema.format(), framed.id);
-        match self.worker.run(move || schema.decode(field, &framed, purpose)).await {
-            Ok(data) => Ok(Decoded { format, schema_id, local: false, data, warning: None }),
+        let job = move || Ok((schema.decode(field, &framed, purpose)?, schema.id_of(framed)));
+        match self.worker.run(job).await {
+            Ok((data, schema_id)) => Ok(Decoded { format, schema_id, local: false, data, warning: None }),
             Err(error) => Err(Undecoded::new(schema_id, &error)),
         }
     }

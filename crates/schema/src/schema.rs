@@ -8,7 +8,7 @@ use crate::avro::Avro;
 use crate::json::{Json, Outcome, Purpose};
 use crate::protobuf::Protobuf;
 use crate::window::Window;
-use crate::wire::{Field, Framed};
+use crate::wire::{Field, Framed, SchemaId};
 
 /// The largest payload that is decoded, in bytes.
 const MAX_PAYLOAD: usize = 4 << 20;
@@ -102,6 +102,14 @@ impl Schema {
             keys.find(Result::is_ok)
                 .unwrap_or_else(|| Err(anyhow!("the payload cannot be read as {}: {error}", self.format())))
         })
+    }
+
+    /// Returns the schema id of a decoded key or value, unless those bytes were read as its length.
+    pub fn id_of(&self, framed: Framed) -> Option<SchemaId> {
+        match self {
+            Self::Protobuf(protobuf) => protobuf.id_of(framed),
+            Self::Avro(_) | Self::Json => framed.id,
+        }
     }
 
     fn windowed(

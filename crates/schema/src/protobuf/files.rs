@@ -126,7 +126,7 @@ impl Loader {
             imports.push(self.find(import).map(|location| self.load(&location)).transpose()?);
         }
         let position = self.files.len();
-        self.files.push(link::File { name, descriptor, imports });
+        self.files.push(link::File { path: name.clone(), name, descriptor, imports });
         self.open.remove(location);
         self.loaded.insert(location.clone(), position);
         Ok(position)

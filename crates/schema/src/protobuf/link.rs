@@ -3,6 +3,8 @@
 //! A schema that protoc accepts gets the types that protoc gives it. Two faults are tolerated: a missing import on which no
 //! field can depend, and the full name of a built-in type without its import.
 //!
+//! A registry's schema can refer to several versions of one file. Each file then gets the version that it refers to.
+//!
 //! Must never: give a field any other type from a file that the field's file does not import.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -13,18 +15,22 @@ use prost_reflect::DescriptorPool;
 use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
 
 use super::built_in;
-use super::names::{Symbol, View, definitions, enclosing, qualified};
+use super::names::{Symbol, Symbols, View, definitions, enclosing, qualified};
 use super::simplify::Simplifier;
 
 /// The estimated memory of the built-in types in a pool, in bytes.
 const BUILT_IN_BYTES: usize = 512 << 10;
 /// Begins the name of a built-in file in a pool.
 pub(super) const BUILT_IN_MARK: &str = "the built-in ";
+/// Ends the part of a package's name that distinguishes a further version of a file in a pool.
+const VERSION_MARK: &str = "#.";
 
 /// A file of a schema.
 pub(super) struct File {
     /// Its unique name in errors and in the pool. A schema that has only an id has the empty name.
     pub name: String,
+    /// The same for all versions of the file.
+    pub path: String,
     /// Its content.
     pub descriptor: FileDescriptorProto,
     /// For each of its imports, the position of the imported file if the schema has it.
@@ -42,6 +48,9 @@ pub(super) struct Linked {
 /// The place of a file among the others.
 struct Outline {
     name: String,
+    path: String,
+    /// Precedes the names of its types in the pool. Empty for the first version of a file.
+    version: String,
     package: String,
     imports: Vec<Import>,
     /// The parts of the names of its custom options.
@@ -58,10 +67,14 @@ struct Import {
 /// Links the files. `remedy` tells the user how to supply a missing import.
 pub(super) fn link(files: Vec<File>, remedy: &str) -> Result<Linked> {
     let own = files.len();
-    let (mut outlines, mut descriptors, mut symbols) = (Vec::new(), Vec::new(), HashMap::new());
+    let (mut outlines, mut descriptors, mut symbols) = (Vec::<Outline>::new(), Vec::new(), Symbols::new());
     let mut simplifier = Simplifier::default();
-    for File { name, mut descriptor, imports } in files {
+    for File { name, path, mut descriptor, imports } in files {
         let mut outline = Outline::new(name, &descriptor, &imports, own);
+        if outlines.iter().any(|earlier| earlier.path == path) {
+            outline.version = format!("{}{VERSION_MARK}", outlines.len());
+        }
+        outline.path = path;
         outline.option_words =
             simplifier.file(&mut descriptor).map_err(|error| in_file(&outline.name, error))?;
         outlines.push(outline);
@@ -103,6 +116,11 @@ pub(super) fn in_file(name: &str, cause: impl Display) -> anyhow::Error {
     if name.is_empty() { anyhow!("{cause}") } else { anyhow!("{name}: {cause}") }
 }
 
+/// Returns the full name of something in a pool as its file has it.
+pub(super) fn declared_name(full_name: &str) -> &str {
+    full_name.split_once(VERSION_MARK).map_or(full_name, |(_, declared)| declared)
+}
+
 impl Outline {
     /// The built-in files follow the schema's `own` files.
     fn new(name: String, descriptor: &FileDescriptorProto, found: &[Option<usize>], own: usize) -> Self {
@@ -114,7 +132,8 @@ impl Outline {
             is_public: public.contains(&index),
         };
         let imports = descriptor.dependency.iter().enumerate().map(import).collect();
-        Self { name, package: descriptor.package().to_owned(), imports, option_words: HashSet::new() }
+        let (path, package) = (name.clone(), descriptor.package().to_owned());
+        Self { name, path, version: String::new(), package, imports, option_words: HashSet::new() }
     }
 
     fn label(&self) -> &str {
@@ -129,20 +148,18 @@ impl Outline {
 }
 
 /// Adds the types of the file that has the last outline.
-fn define(
-    symbols: &mut HashMap<String, Symbol>,
-    outlines: &[Outline],
-    descriptor: &FileDescriptorProto,
-) -> Result<()> {
+fn define(symbols: &mut Symbols, outlines: &[Outline], descriptor: &FileDescriptorProto) -> Result<()> {
     let file = outlines.len() - 1;
     for (name, definition) in definitions(descriptor) {
-        if let Some(first) = symbols.get(&name) {
+        if let Some(first) = symbols.get(&name).and_then(|all| all.first())
+            && outlines[first.file].path != outlines[file].path
+        {
             let other = outlines[first.file].label();
             let cause = format!("'{name}' is already defined in {other}; keep only one definition");
             return Err(in_file(&outlines[file].name, cause));
         }
         let is_standard = built_in::is_standard(&name, definition);
-        symbols.insert(name, Symbol { file, is_standard });
+        symbols.entry(name).or_default().push(Symbol { file, is_standard });
     }
     Ok(())
 }
@@ -154,11 +171,7 @@ struct Missing<'a> {
 }
 
 /// Returns what a file can use, and its missing imports. Those that evidently define options are last.
-fn view<'a>(
-    symbols: &'a HashMap<String, Symbol>,
-    outlines: &'a [Outline],
-    position: usize,
-) -> (View<'a>, Vec<Missing<'a>>) {
+fn view<'a>(symbols: &'a Symbols, outlines: &'a [Outline], position: usize) -> (View<'a>, Vec<Missing<'a>>) {
     let mut view = View { symbols, files: HashSet::from([position]), packages: HashSet::new() };
     let (mut pending, mut missing) = (vec![position], Vec::new());
     while let Some(next) = pending.pop() {
@@ -195,6 +208,7 @@ impl Resolver<'_> {
         self.fields(package, &mut file.extension)?;
         file.message_type.iter_mut().try_for_each(|message| self.message(package, message))?;
         file.name = Some(self.file.name.clone());
+        file.package = Some(format!("{}{package}", self.file.version).trim_end_matches('.').to_owned());
         let others = self.used.iter().map(|used| &self.outlines[*used].name);
         file.dependency = others.filter(|name| **name != self.file.name).cloned().collect();
         file.public_dependency.clear();
@@ -219,14 +233,17 @@ impl Resolver<'_> {
         for field in fields {
             for name in [&mut field.type_name, &mut field.extendee].into_iter().flatten() {
                 if !name.is_empty() {
-                    let full_name = self.find(scope, name)?;
-                    self.used.extend(self.view.symbols.get(&full_name).map(|symbol| symbol.file));
-                    *name = format!(".{full_name}");
+                    let (full_name, file) = self.find(scope, name)?;
+                    self.used.insert(file);
+                    *name = format!(".{}{full_name}", self.outlines[file].version);
                 }
             }
             if let Some(extended) = field.extendee().strip_prefix('.') {
                 let (name, number) = (qualified(scope, field.name()), field.number());
-                if let Some(other) = self.extensions.insert((extended.to_owned(), number), name.clone()) {
+                if let Some(other) = self.extensions.insert((extended.to_owned(), number), name.clone())
+                    && other != name
+                {
+                    let extended = declared_name(extended);
                     bail!("{name} and {other} both extend {extended} with number {number}; keep only one");
                 }
             }
@@ -234,16 +251,17 @@ impl Resolver<'_> {
         Ok(())
     }
 
-    fn find(&self, scope: &str, name: &str) -> Result<String> {
+    /// Returns the full name of a type and the position of its file.
+    fn find(&self, scope: &str, name: &str) -> Result<(String, usize)> {
         let written = name.trim_start_matches('.');
-        let is_standard = || self.view.symbols.get(written).is_some_and(|symbol| symbol.is_standard);
-        let Some(full_name) = self.view.resolve(scope, name) else {
-            return if is_standard() { Ok(written.to_owned()) } else { Err(self.undefined(scope, name)) };
+        let standard = || self.view.symbols.get(written)?.iter().find(|symbol| symbol.is_standard);
+        let Some((full_name, file)) = self.view.resolve(scope, name) else {
+            return Ok((written.to_owned(), standard().ok_or_else(|| self.undefined(scope, name))?.file));
         };
         match self.missing.first() {
             Some(Missing { path, importer })
                 if !self.file.has_option_from(path)
-                    && !is_standard()
+                    && standard().is_none()
                     && self.may_be_hidden(name, &full_name) =>
             {
                 bail!(
@@ -252,7 +270,7 @@ impl Resolver<'_> {
                     self.remedy
                 )
             }
-            _ => Ok(full_name),
+            _ => Ok((full_name, file)),
         }
     }
 
@@ -278,11 +296,14 @@ impl Resolver<'_> {
                 let (importer, others) = (importer.label(), others.concat());
                 format!("the import \"{path}\" of {importer} was not found{others}: {}", self.remedy)
             }
-            (None, Some((full_name, symbol))) if self.view.files.contains(&symbol.file) => {
+            (None, Some((full_name, _))) if self.view.file_of(full_name).is_some() => {
                 format!("a nearer message or package hides {full_name}; write .{full_name}")
             }
-            (None, Some((full_name, symbol))) => {
-                format!("{full_name} is in {}, which it does not import", self.outlines[symbol.file].label())
+            (None, Some((full_name, symbols))) => {
+                format!(
+                    "{full_name} is in {}, which it does not import",
+                    self.outlines[symbols[0].file].label()
+                )
             }
             (None, None) => "define it, or import the file that does".to_owned(),
         };

@@ -45,6 +45,8 @@ pub(crate) struct LocalSchemas {
     chosen: Vec<(MessageChoice, Arc<Schema>)>,
     /// For the values of all topics, unless a message type is chosen.
     first_file: Option<Arc<Schema>>,
+    /// Whether the user has named a prefix that has no schema id.
+    has_no_ids: bool,
 }
 
 impl LocalSchemas {
@@ -67,13 +69,14 @@ impl LocalSchemas {
             chosen.push((choice, schema(Root::Message(message))));
         }
         let first_file = first_file.filter(|_| chosen.is_empty()).map(|file| schema(Root::File(file)));
-        Ok(Self { chosen, first_file })
+        Ok(Self { chosen, first_file, has_no_ids: prefix.is_some_and(|prefix| prefix != Prefix::Confluent) })
     }
 
-    /// Returns the schema whose message type the user has chosen for these keys or values.
+    /// Returns the schema that applies to these keys or values even if they seem to name one in the registry.
     pub fn chosen(&self, topic: &str, field: Field) -> Option<&Arc<Schema>> {
         let of = |topic| self.chosen.iter().find(|(it, _)| it.field == field && it.topic.as_deref() == topic);
-        of(Some(topic)).or_else(|| of(None)).map(|(_, schema)| schema)
+        let named = of(Some(topic)).or_else(|| of(None)).map(|(_, schema)| schema);
+        named.or_else(|| self.default_for(field).filter(|_| self.has_no_ids))
     }
 
     /// Returns the schema that applies if no message type is chosen.

@@ -25,7 +25,7 @@ use self::link::File;
 use self::prefix::Prefix;
 use crate::json::{Json, Outcome};
 use crate::schema::Source;
-use crate::wire::Framed;
+use crate::wire::{Framed, SchemaId};
 
 /// How the type of a payload is found.
 enum Root {
@@ -55,18 +55,30 @@ pub(crate) struct Protobuf {
 impl Protobuf {
     /// Compiles the last of the sources. The name of each other source is the path by which it is imported.
     pub fn compile(sources: &[Source]) -> Result<Self> {
-        let (root, references) = sources.split_last().context("it is empty")?;
-        let by_name: HashMap<_, _> = references.iter().map(|source| source.name.as_str()).zip(0..).collect();
+        let all: HashMap<_, _> = sources.iter().map(|source| source.name.as_str()).zip(0..).collect();
         let file = |source: &Source| {
-            let descriptor = parse::registered(&source.name, &source.text)?;
-            let imports =
-                descriptor.dependency.iter().map(|path| by_name.get(path.as_str()).copied()).collect();
-            Ok(File { name: source.name.clone(), descriptor, imports })
+            let name = if source.origin.is_empty() { String::new() } else { source.description() };
+            let descriptor = parse::registered(&name, &source.text)?;
+            // As in Confluent's registry, an indirect reference also satisfies an import.
+            let find = |path: &String| {
+                let direct = source.references.iter().find(|index| sources[**index].name == *path);
+                direct.or_else(|| all.get(path.as_str())).copied()
+            };
+            let imports = descriptor.dependency.iter().map(find).collect();
+            Ok(File { name, path: source.name.clone(), descriptor, imports })
         };
         let files = sources.iter().map(file).collect::<Result<_>>()?;
         let linked = link::link(files, "register the schema with a reference for each import")?;
-        let file = linked.pool.get_file_by_name(&root.name).context("it is empty")?;
+        let file = linked.pool.get_file_by_name("").context("it is empty")?;
         Ok(Self { root: Root::File(file), origin: Origin::Registry, bytes: linked.bytes })
+    }
+
+    /// Returns the schema id of a decoded key or value, unless those bytes were read as its length.
+    pub fn id_of(&self, framed: Framed) -> Option<SchemaId> {
+        match self.origin {
+            Origin::Registry => framed.id,
+            Origin::Local(prefix) => prefix::local_id(&self.root, framed, prefix),
+        }
     }
 
     /// Writes the message of a key or value, or an array if it has several.

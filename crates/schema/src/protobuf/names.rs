@@ -40,7 +40,10 @@ pub(super) fn enclosing(scope: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-/// What is known about a type's full name.
+/// The definitions of each full name. A name has several only if a schema has several versions of one file.
+pub(super) type Symbols = HashMap<String, Vec<Symbol>>;
+
+/// One definition of a type.
 pub(super) struct Symbol {
     /// The position of the file that defines it.
     pub file: usize,
@@ -51,7 +54,7 @@ pub(super) struct Symbol {
 /// The names that one file can use.
 pub(super) struct View<'a> {
     /// The types of all files.
-    pub symbols: &'a HashMap<String, Symbol>,
+    pub symbols: &'a Symbols,
     /// The file itself, its imports, and what those import publicly.
     pub files: HashSet<usize>,
     /// The packages of these files, and the packages around them.
@@ -59,10 +62,10 @@ pub(super) struct View<'a> {
 }
 
 impl View<'_> {
-    /// Returns the full name of the type that `name` means in `scope`.
+    /// Returns the full name of the type that `name` means in `scope`, and the position of its file.
     ///
     /// The innermost scope that has the first part of the name decides, even if the rest of the name is not there.
-    pub fn resolve(&self, scope: &str, name: &str) -> Option<String> {
+    pub fn resolve(&self, scope: &str, name: &str) -> Option<(String, usize)> {
         let full_name = match (name.strip_prefix('.'), name.split_once('.')) {
             (Some(full_name), _) => full_name.to_owned(),
             (None, None) => {
@@ -76,10 +79,15 @@ impl View<'_> {
                 qualified(enclosing(scope).find(has_first)?, name)
             }
         };
-        self.has_type(&full_name).then_some(full_name)
+        self.file_of(&full_name).map(|file| (full_name, file))
+    }
+
+    /// Returns the position of the file that defines a type, if that file can be used.
+    pub fn file_of(&self, full_name: &str) -> Option<usize> {
+        self.symbols.get(full_name)?.iter().map(|symbol| symbol.file).rfind(|file| self.files.contains(file))
     }
 
     fn has_type(&self, full_name: &str) -> bool {
-        self.symbols.get(full_name).is_some_and(|symbol| self.files.contains(&symbol.file))
+        self.file_of(full_name).is_some()
     }
 }

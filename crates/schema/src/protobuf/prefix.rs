@@ -15,6 +15,10 @@ use crate::wire::{Framed, SchemaId};
 
 /// The most message indexes in a record. The parser allows less nesting than this.
 const MAX_INDEXES: usize = 100;
+/// The size of [`Prefix::Fixed32`].
+const FIXED32_BYTES: usize = 4;
+/// The size of [`Prefix::Grpc`], and of a numeric schema id with its version byte.
+const GRPC_BYTES: usize = 5;
 
 /// What precedes a Protobuf message in a key or value.
 #[derive(
@@ -42,7 +46,7 @@ pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<Dynamic
 
 /// Reads a record with a local schema. Without `named`, the prefix is detected.
 pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> Result<Vec<DynamicMessage>> {
-    let record = Record::new(root, framed);
+    let record = Record::new(root, framed, named.is_some());
     if let Some(prefix) = named {
         let unfit = || format!("it does not have the prefix {prefix}; check --proto-prefix");
         return record.read(prefix).with_context(unfit)?;
@@ -69,21 +73,34 @@ pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> 
     }
 }
 
+/// Returns the schema id of a record that [`read_local`] has read, if its prefix is Confluent's.
+pub(super) fn local_id(root: &Root, framed: Framed, named: Option<Prefix>) -> Option<SchemaId> {
+    let record = Record::new(root, framed, false);
+    let may_be_length =
+        || [FIXED32_BYTES, GRPC_BYTES].into_iter().any(|width| record.after_length(width).is_some());
+    record.framed.id.filter(|_| match named {
+        Some(prefix) => prefix == Prefix::Confluent,
+        None => !may_be_length() || record.read_confluent().is_ok(),
+    })
+}
+
 /// A key or value, and the schema for it.
 struct Record<'a> {
     root: &'a Root,
     framed: Framed,
     /// What was taken for a numeric schema id at the start of the bytes.
     leading_id: Option<u32>,
+    /// Whether the user has named the prefix.
+    is_prefix_known: bool,
 }
 
 impl<'a> Record<'a> {
-    fn new(root: &'a Root, framed: Framed) -> Self {
+    fn new(root: &'a Root, framed: Framed, is_prefix_known: bool) -> Self {
         let leading_id = match (framed.id, &framed.header_rest) {
             (Some(SchemaId::Number(id)), None) => Some(id.cast_unsigned()),
             _ => None,
         };
-        Self { root, framed, leading_id }
+        Self { root, framed, leading_id, is_prefix_known }
     }
 
     /// Returns `None` if the bytes cannot have this prefix.
@@ -94,8 +111,8 @@ impl<'a> Record<'a> {
             Prefix::Confluent => return self.framed.id.map(|_| self.read_confluent().map(|one| vec![one])),
             Prefix::None => is_whole.then(|| vec![payload.clone()])?,
             Prefix::Varint => split_delimited(payload).filter(|_| is_whole)?,
-            Prefix::Fixed32 => vec![self.after_length(4)?],
-            Prefix::Grpc => vec![self.after_length(5)?],
+            Prefix::Fixed32 => vec![self.after_length(FIXED32_BYTES)?],
+            Prefix::Grpc => vec![self.after_length(GRPC_BYTES)?],
         };
         Some(
             self.root
@@ -110,10 +127,13 @@ impl<'a> Record<'a> {
         let indexes = message_indexes(header_rest.as_mut().unwrap_or(&mut rest));
         let message = indexes.and_then(|indexes| read_checked(&self.root.message(Some(&indexes))?, &rest))?;
         // A writer that leaves out the indexes has a field in their place. A named type would not reveal that.
-        if rest.len() < payload.len()
+        if !self.is_prefix_known
+            && rest.len() < payload.len()
             && self.root.message(None).is_ok_and(|root| read_checked(&root, payload).is_ok())
         {
-            bail!("its schema id is not followed by message indexes");
+            bail!(
+                "its message indexes could also be fields; pass --proto-prefix confluent if it has indexes"
+            );
         }
         Ok(message)
     }
@@ -122,7 +142,7 @@ impl<'a> Record<'a> {
     fn after_length(&self, width: usize) -> Option<Bytes> {
         let payload = &self.framed.payload;
         let (length, rest) = match (self.leading_id, self.framed.id) {
-            (Some(id), _) if width == 5 => (id, payload.clone()),
+            (Some(id), _) if width == GRPC_BYTES => (id, payload.clone()),
             (Some(id), _) if (id >> 8) as usize == payload.len() + 1 => {
                 (id >> 8, [&id.to_be_bytes()[3..], payload].concat().into())
             }

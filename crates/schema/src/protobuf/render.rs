@@ -8,6 +8,7 @@ use anyhow::{Context, Result};
 use num_bigint::BigInt;
 use prost_reflect::{Cardinality, DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
 
+use super::link::declared_name;
 use super::names::Definition;
 use super::{built_in, read};
 use crate::json::{Json, Outcome};
@@ -25,7 +26,7 @@ type Writer = fn(&DynamicMessage, &mut Json) -> Outcome;
 /// Returns the writer of a well-known type that is not written as its fields. It would hide any other field.
 fn special(message: &DynamicMessage) -> Option<Writer> {
     let descriptor = message.descriptor();
-    let name = descriptor.full_name();
+    let name = declared_name(descriptor.full_name());
     let writer: Writer = match name.strip_prefix("google.protobuf.") {
         None if name == "confluent.type.Decimal" => decimal,
         Some("Any") => any,
@@ -58,7 +59,7 @@ fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
         }
     }
     for (extension, found) in message.extensions() {
-        value(found, &extension.kind(), json.key(&format!("[{}]", extension.full_name()))?)?;
+        value(found, &extension.kind(), json.key(&format!("[{}]", declared_name(extension.full_name())))?)?;
     }
     if !missing.is_empty() {
         json.key("@missing_fields")?.array(|json| missing.iter().try_for_each(|name| json.scalar(name)))?;
@@ -82,7 +83,9 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
         Value::String(text) => json.scalar(text),
         Value::Bytes(bytes) => json.bytes(bytes),
         Value::EnumNumber(number) => match kind.as_enum().and_then(|all| all.get_value(*number)) {
-            Some(named) if named.parent_enum().full_name() == "google.protobuf.NullValue" => json.scalar(()),
+            Some(named) if declared_name(named.parent_enum().full_name()) == "google.protobuf.NullValue" => {
+                json.scalar(())
+            }
             Some(named) => json.symbol(named.name(), (*number).into()),
             None => json.scalar(number),
         },

@@ -1,7 +1,7 @@
 //! Protobuf schemas from local files.
 
 use chronik_log::RecordHeader;
-use chronik_schema::{Decoder, Field, MessageChoice, ProtoFiles};
+use chronik_schema::{Decoder, Field, MessageChoice, Prefix, ProtoFiles};
 use prost::Message;
 use prost_reflect::prost_types::FileDescriptorSet;
 
@@ -18,8 +18,16 @@ const CUSTOMER: &str = "syntax = 'proto3';\npackage common;\nmessage Customer { 
 const PAYLOAD: &[u8] = b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x12\x05\x0a\x03Ada\x1a\x02\x08\x3c";
 const JSON: &str = r#"{"id":"18446744073709551615","customer":{"name":"Ada"},"at":"1970-01-01T00:01:00Z"}"#;
 
-/// Writes the files, and loads the first. `include` is an import path. A message is `[TOPIC=]NAME`, or `key:NAME`.
 fn load(files: &[(&str, &[u8])], messages: &[&str]) -> anyhow::Result<Decoder> {
+    load_with(files, messages, None)
+}
+
+/// Writes the files, and loads the first. `include` is an import path. A message is `[TOPIC=]NAME`, or `key:NAME`.
+pub(crate) fn load_with(
+    files: &[(&str, &[u8])],
+    messages: &[&str],
+    prefix: Option<Prefix>,
+) -> anyhow::Result<Decoder> {
     let directory = tempfile::tempdir().unwrap();
     let include = directory.path().join("include");
     std::fs::create_dir(&include).unwrap();
@@ -36,7 +44,7 @@ fn load(files: &[(&str, &[u8])], messages: &[&str]) -> anyhow::Result<Decoder> {
         MessageChoice { topic, field, name: name.to_owned() }
     };
     let (files, messages) = (vec![directory.path().join(files[0].0)], messages.iter().map(choice).collect());
-    Decoder::new(None, Some(ProtoFiles { files, import_paths: vec![include], messages, prefix: None }))
+    Decoder::new(None, Some(ProtoFiles { files, import_paths: vec![include], messages, prefix }))
 }
 
 fn shop(messages: &[&str]) -> anyhow::Result<Decoder> {
