@@ -254,34 +254,29 @@ impl Resolver<'_> {
     /// Returns the full name of a type and the position of its file.
     fn find(&self, scope: &str, name: &str) -> Result<(String, usize)> {
         let written = name.trim_start_matches('.');
-        let standard = || self.view.symbols.get(written)?.iter().find(|symbol| symbol.is_standard);
         let Some((full_name, file)) = self.view.resolve(scope, name) else {
-            return Ok((written.to_owned(), standard().ok_or_else(|| self.undefined(scope, name))?.file));
+            let standard = self.view.symbols.get(written).into_iter().flatten().find(|it| it.is_standard);
+            return Ok((written.to_owned(), standard.ok_or_else(|| self.undefined(scope, name))?.file));
         };
-        match self.missing.first() {
-            Some(Missing { path, importer })
-                if !self.file.has_option_from(path)
-                    && standard().is_none()
-                    && self.may_be_hidden(name, &full_name) =>
-            {
-                bail!(
-                    "'{name}' may be {full_name} or a type in the import \"{path}\" of {}, which was not found: {}",
-                    importer.label(),
-                    self.remedy
-                )
-            }
-            _ => Ok((full_name, file)),
+        if let Some(Missing { path, importer }) = self.missing.first()
+            && !self.file.has_option_from(path)
+            && self.may_be_hidden(name, &full_name)
+        {
+            bail!(
+                "'{name}' may be {full_name} or a type in the import \"{path}\" of {}, which was not found: {}",
+                importer.label(),
+                self.remedy
+            );
         }
+        Ok((full_name, file))
     }
 
-    /// Whether the type was found outside the file's package, so that a missing file could have a nearer one. A name that
-    /// begins like the file's package is taken as complete.
+    /// Whether the type was found outside the file's package, so that a missing file could have a nearer one. A name with
+    /// the type's whole package is taken as it is written.
     fn may_be_hidden(&self, name: &str, full_name: &str) -> bool {
-        let package = &self.file.package;
+        let is_complete = name.starts_with('.') || (name == full_name && name.contains('.'));
         let scope = full_name.strip_suffix(name).unwrap_or_default().trim_end_matches('.');
-        !name.starts_with('.')
-            && scope.len() < package.len()
-            && name.split_once('.').is_none_or(|(first, _)| package.split('.').next() != Some(first))
+        !is_complete && scope.len() < self.file.package.len()
     }
 
     fn undefined(&self, scope: &str, name: &str) -> anyhow::Error {

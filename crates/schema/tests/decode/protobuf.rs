@@ -179,6 +179,8 @@ async fn a_missing_import_that_could_have_a_nearer_type_is_an_error() {
     ] {
         check(&[("m.proto", &text), common], &[8, 1], expected).await;
     }
+    let other = "package shop; import 'common.proto'; import 'options.proto'; message M { acme.Status s = 1 [(pii) = true]; }";
+    check(&[("m.proto", other), common], &[8, 1], failed).await;
 }
 
 #[tokio::test]
