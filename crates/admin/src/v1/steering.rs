@@ -34,7 +34,13 @@ pub(super) fn routes() -> Vec<Route> {
         Route::change(&SKIP_RECORDS, async |call, Name(group), request| {
             require_topics(&call, &group, request.topic.as_ref().map(slice::from_ref)).await?;
             let audit = call.audit(Object::Group(group.clone()));
-            let change = call.consumer_groups.skip(group, request, &call.caller, &call.consequences);
+            let change = call.consumer_groups.skip(
+                &call.record_access,
+                group,
+                request,
+                &call.caller,
+                &call.consequences,
+            );
             audit.record_values(change, offsets).await
         }),
         Route::change(&RESET_LIVE_OFFSETS, async |call, Name(group), request| {

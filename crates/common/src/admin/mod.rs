@@ -12,6 +12,6 @@ pub use client::{
     WatchItem,
 };
 pub use render::{
-    blockers, explain_share, explain_stuck, holder, ids, in_flight, names, problems, render_plan,
+    blockers, explain_share, explain_stuck, holder, ids, in_flight, lag_notes, names, problems, render_plan,
     stuck_partition, table,
 };

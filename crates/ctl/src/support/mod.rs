@@ -14,7 +14,6 @@ pub(crate) mod enforcement;
 pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;
-pub(crate) mod lag;
 pub(crate) mod pattern;
 pub(crate) mod period;
 pub(crate) mod preview;

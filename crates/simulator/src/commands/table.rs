@@ -218,7 +218,7 @@ commands! { |node, caller, consequences, response|
         )),
     }
     skip_records(group: String, request: SkipRecordsRequest) -> OffsetsReport {
-        runs: node.consumer_groups.skip(group, request, caller, consequences),
+        runs: node.consumer_groups.skip(&node.record_access, group, request, caller, consequences),
         subject: Subject::Group(group.clone()),
         succeeds: !request.dry_run,
         is_complete: checks::lists_skipped(node, &response).await,

@@ -116,8 +116,8 @@ fn position(committed: i64, committed_second: i64, unread_second: i64, end: i64)
         lag: Some(end - committed),
         first_unread_ms: Some(unread_second * 1000),
         committed_since_ms: Some(committed_second * 1000),
-        expiring: None,
         member_id: Some("member".into()),
+        ..GroupPartition::default()
     }
 }
 

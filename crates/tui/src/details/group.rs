@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
     GroupInfo, GroupPartition, GroupSummary, ShareDetail, SharePartition, StreamsDetail,
 };
 use chronik_common::admin::names::shorten_one;
-use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, stuck_partition};
+use chronik_common::admin::{explain_share, explain_stuck, holder, in_flight, lag_notes, stuck_partition};
 use chronik_util::screen::visible;
 use chronik_util::units::{count, duration, grouped, offset_range, seconds_between};
 use ratatui::buffer::Buffer;
@@ -153,6 +153,7 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> 
             ));
         }
     }
+    all.extend(detail.into_iter().flat_map(lag_notes).map(|note| said("", DIM, note)));
     all
 }
 

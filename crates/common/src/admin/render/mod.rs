@@ -14,7 +14,7 @@ pub mod table;
 use chronik_admin_types::BlockedOn;
 use chronik_util::screen::{line, paragraph};
 
-pub use group::{explain_stuck, stuck_partition};
+pub use group::{explain_stuck, lag_notes, stuck_partition};
 pub use operation::{render_added, render_operation, render_operations};
 pub use plan::{render_plan, render_preview};
 pub use progress::progress_line;

@@ -20,6 +20,7 @@ use chronik_admin_types::v1::{
     LIST_GROUPS, PARTLY_PAUSED,
 };
 use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::lag_notes;
 use chronik_util::now_ms;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{count, duration, seconds_between};
@@ -37,7 +38,6 @@ use self::skip::SkipArgs;
 use crate::support::bulk::{BulkChange, Objects};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::lag::lag_notes;
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, known, missing, number, prose, quantity, render, text};
 use crate::support::usage::largest_unit;

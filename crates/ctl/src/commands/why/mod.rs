@@ -10,7 +10,7 @@ use chronik_admin_types::v1::{
     partition_named,
 };
 use chronik_common::admin::command::{CommandError, Report};
-use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck};
+use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck, lag_notes};
 use chronik_util::screen::hanging;
 use chronik_util::units::count;
 use chronik_util::{CommandLine, now_ms};
@@ -19,7 +19,6 @@ use serde::Serialize;
 
 use self::load::PartitionLoad;
 use crate::support::call::{Call, help_end};
-use crate::support::lag::lag_notes;
 use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
 use crate::support::table::{Column, missing, prose, render, text};

@@ -25,6 +25,7 @@ use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
 };
+use crate::data::record_access::RecordAccess;
 
 /// A change that the coordinator of a running group makes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -152,6 +153,7 @@ impl ConsumerGroups {
     /// Moves a group past records of one partition: by default, of the partition in which it is stuck.
     pub async fn skip(
         &self,
+        records: &RecordAccess,
         group: String,
         request: SkipRecordsRequest,
         caller: &Caller,
@@ -200,7 +202,7 @@ impl ConsumerGroups {
             }
             Some(through) => through,
             None => {
-                let mut next = self.next_record(&report, (&topic, partition), from).await?;
+                let mut next = self.next_record(records, &report, (&topic, partition), from, caller).await?;
                 if report.is_share_group && next != Some(from) {
                     next = self.resolve_gap(&group, (topic.clone(), partition), from, next, caller).await?;
                 }

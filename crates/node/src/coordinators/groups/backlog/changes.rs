@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::{IsolationUnknown, PartitionUnavailable};
-use chronik_admin_types::v1::IsolationLevel;
+use chronik_admin_types::ErrorCode::IsolationUnknown;
+use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, SkippedOffsets};
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::GroupReport;
 use chronik_raft::GroupId;
@@ -17,8 +17,10 @@ use chronik_util::CommandLine;
 use tokio::time::Instant;
 
 use super::{Unread, UnreadReports};
-use crate::base::errors::{ServiceError, conflict, leaderless, shortened, unavailable};
+use crate::base::caller::Caller;
+use crate::base::errors::{ServiceError, conflict, leaderless, shortened};
 use crate::coordinators::groups::ConsumerGroups;
+use crate::data::record_access::RecordAccess;
 
 /// For how long a request is repeated while the leaders have not read enough of their logs.
 const REPEAT_TIMEOUT: Duration = Duration::from_millis(1_500);
@@ -100,36 +102,61 @@ impl ConsumerGroups {
     /// Returns the offset of the record that a group receives next from `offset` on; `None` if it receives none now.
     pub(crate) async fn next_record(
         &self,
+        records: &RecordAccess,
         report: &GroupReport,
         (topic, partition): (&str, i32),
         offset: i64,
+        caller: &Caller,
     ) -> Result<Option<i64>, ServiceError> {
         let name = format!("{topic}-{partition}");
         let group = self.context.metadata.group_of(topic, partition).ok_or_else(|| leaderless(&name))?;
-        let (at, deadline) = ((group, offset), Instant::now() + REPEAT_TIMEOUT);
-        let mut unscanned = None;
-        let unread = loop {
-            let mut reports = self.request_unread(&BTreeSet::from([at]), Timeouts::DEFAULT).await;
-            let unread = reports.remove(&at).ok_or_else(|| leaderless(&name))?;
-            if unread.has_next_records() {
-                break unread;
+        let mut reports = self.request_unread(&BTreeSet::from([(group, offset)]), Timeouts::DEFAULT).await;
+        let unread = reports.remove(&(group, offset)).ok_or_else(|| leaderless(&name))?;
+        let next = |level: IsolationLevel| async move {
+            let backlog = unread.backlog(Some(level));
+            if backlog.is_next_record_known() {
+                return Ok(backlog.next_record());
             }
-            if unscanned.replace(unread.unscanned) == Some(unread.unscanned) || Instant::now() >= deadline {
-                let detail =
-                    format!("the leader of {name} has not found the first record from offset {offset} on");
-                let remedy = "try again, or name the record's offset with --through";
-                return Err(unavailable(PartitionUnavailable, detail, remedy));
-            }
+            read_next_record(records, (topic, partition), offset, level, caller).await
         };
-        let [uncommitted, committed] = [IsolationLevel::ReadUncommitted, IsolationLevel::ReadCommitted]
-            .map(|level| unread.backlog(Some(level)).next_record());
+        let committed = next(IsolationLevel::ReadCommitted).await?;
+        let uncommitted = next(IsolationLevel::ReadUncommitted).await?;
         let Some(uncommitted) = uncommitted.filter(|_| uncommitted != committed) else {
             return Ok(committed);
         };
         match self.isolation_levels(vec![report]).await.remove(&report.group) {
-            Some(level) => Ok(unread.backlog(Some(level)).next_record()),
+            Some(IsolationLevel::ReadCommitted) => Ok(committed),
+            Some(IsolationLevel::ReadUncommitted) => Ok(Some(uncommitted)),
             None => Err(isolation_unknown(&report.group, &name, uncommitted, committed)),
         }
+    }
+}
+
+/// Reads up to the first record at or after `offset`, as a consumer does. This is for a leader that has not reported the
+/// record: it is only in the object store or follows a long gap, or the leader has version 2.6.
+async fn read_next_record(
+    records: &RecordAccess,
+    (topic, partition): (&str, i32),
+    mut offset: i64,
+    isolation: IsolationLevel,
+    caller: &Caller,
+) -> Result<Option<i64>, ServiceError> {
+    loop {
+        let request = ReadRecordsRequest {
+            partition,
+            offset,
+            max_records: Some(1),
+            isolation,
+            ..ReadRecordsRequest::default()
+        };
+        let page = records.read(topic, request, caller).await?;
+        // A consumer also receives a batch that cannot be decoded.
+        let undecodable = page.skipped.iter().filter(|it| it.code != SkippedOffsets::DELETED);
+        let first = undecodable.map(|it| it.offset).chain(page.records.iter().map(|it| it.offset)).min();
+        if first.is_some() || page.next_offset <= offset {
+            return Ok(first);
+        }
+        offset = page.next_offset;
     }
 }
 

@@ -112,6 +112,7 @@ impl ConsumerGroups {
 
     fn report_unread(&self, log: &Log, position: &Position, counter: &RecordCounter) -> Unread {
         let (from, end) = (position.from, log.offsets.end);
+        let local_start = log.partition.local_log_start_offset();
         let [uncommitted, committed] = [false, true].map(|read_committed| {
             let first = position.first[usize::from(read_committed)];
             let records = counter.records(from..end, read_committed);
@@ -126,7 +127,8 @@ impl ConsumerGroups {
                 markers: first.map_or(if records == 0 { end - from } else { 0 }, |first| first.offset - from),
                 written_ms: readable.and_then(|first| first.written_ms),
                 expiring,
-                first: first.map(|first| first.offset),
+                // The log of a restore may have markers in the object store, although it knows no transaction.
+                first: first.map(|first| first.offset).filter(|offset| *offset >= local_start),
                 records: Some(records),
                 held: counter.records(from.max(readable_end)..end, read_committed),
             }

@@ -52,7 +52,7 @@ pub struct Backlog {
     pub written_ms: Option<i64>,
     /// The records that retention is about to delete.
     pub expiring: Option<ExpiringRecords>,
-    /// The offset of the first record; `None` if there is none, or if the leader has not found it yet.
+    /// The offset of the first record; `None` if there is none, or if the leader has not found it on its disk.
     pub(super) first: Option<i64>,
     /// Their number. A leader of version 2.6 reports neither this nor `first`.
     records: Option<i64>,
@@ -67,7 +67,7 @@ impl Backlog {
     }
 
     /// Whether the leader has found the first record, or that there is none.
-    fn has_result(&self) -> bool {
+    fn is_next_record_known(&self) -> bool {
         self.first.is_some() || self.records == Some(0)
     }
 
@@ -97,11 +97,6 @@ impl Unread {
     /// Whether the leader has read all offsets that may be gaps.
     pub(super) fn is_exact(&self) -> bool {
         self.uncommitted.records.is_some() && self.unscanned == 0
-    }
-
-    /// Whether the next record, or the lack of one, is certain at both levels.
-    pub(super) fn has_next_records(&self) -> bool {
-        self.uncommitted.has_result() && self.backlog(None).has_result()
     }
 }
 
@@ -139,7 +134,8 @@ mod tests {
             backlogs.map(|it| (it.records(99), it.next_record())),
             [(53, Some(2)), (3, None), (3, None)]
         );
-        assert_eq!((unread.aborted(), unread.is_exact(), unread.has_next_records()), (50, true, true));
+        assert_eq!((unread.aborted(), unread.is_exact()), (50, true));
+        assert!(backlogs.iter().all(Backlog::is_next_record_known));
     }
 
     #[test]
@@ -147,7 +143,11 @@ mod tests {
         let old = json!({ "group": 7, "offset": 1, "markers": 2, "written_ms": 5, "expiring": { "records": 1, "at_ms": 9 } });
         let unread: Unread = from_value(old.clone()).unwrap();
         assert_eq!(
-            (unread.backlog(None).records(10), unread.is_exact(), unread.has_next_records()),
+            (
+                unread.backlog(None).records(10),
+                unread.is_exact(),
+                unread.backlog(None).is_next_record_known()
+            ),
             (8, false, false)
         );
         let new = to_value(unread).unwrap();
