@@ -36,6 +36,11 @@ def test_a_period_is_found_among_records_from_fast_and_slow_clocks(cluster, topi
     assert [one["offset"] for one in found] == [5, 7999]
     assert summary["scanned_records"] <= 200, "batches before the period are not decompressed"
 
+    found, summary = search(cluster, topic, "--text", " ", "--until", NOON + 10, "--quick", code=INCOMPLETE)
+    assert (len(found), not_read(summary)) == (5, [("unlikely", 5, 8000)])
+    assert numbers("consume", "--until", NOON + 10, "--quick", "--limit", 2) == [0, 1]
+    assert numbers("consume", "--since", NOON + 7999, "--until", NOON + 9001, "--quick") == [5, 7999]
+
 
 def test_a_key_is_found_in_any_partition(cluster, topic):
     create(cluster, topic, 6)
@@ -44,6 +49,9 @@ def test_a_key_is_found_in_any_partition(cluster, topic):
     partitions = [one["partition"] for one in found]
     assert (sorted(partitions), summary["not_read"]) == (list(range(6)), [])
     assert partitions.index(4) < partitions.index(1), "Java's partition is read before one that no partitioner chooses"
+    found, summary = search(cluster, topic, "--key", "p-17", "--quick", code=INCOMPLETE)
+    assert [one["partition"] for one in found] == summary["partitions"] == partitions[: len(found)]
+    assert [(one["code"], one["partition"]) for one in summary["not_read"]] == [("unlikely", n) for n in partitions[len(found) :]]
 
 
 def test_an_open_transaction_matters_only_if_it_holds_back_a_match(cluster, topic):

@@ -57,6 +57,9 @@ pub(super) async fn search(
     };
     let search = Search { conditions, decoder, is_forward };
     let (mut all, mut found, mut length) = (Progress::default(), None, FIRST_RANGE);
+    if let At::After(offset) = at {
+        all.deleted = rest.start.abs_diff(offset.saturating_add(1));
+    }
     while found.is_none() && !rest.is_empty() && all.records < MAX_RECORDS && all.bytes < MAX_BYTES {
         let range = if is_forward {
             rest.start..rest.start.saturating_add(length).min(rest.end)

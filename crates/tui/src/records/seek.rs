@@ -410,6 +410,8 @@ mod tests {
                 let passed = candidates.iter().take_while(|(_, ms)| **ms < 8).filter(|(_, ms)| **ms < 0).count();
                 let reported = found.notes.iter().find_map(|note| note.strip_prefix("Not compared: ")?.split(' ').next());
                 prop_assert_eq!(reported.map_or(0, |count| count.parse().unwrap()), passed);
+                let reports_deletion = found.notes.iter().any(|note| note.starts_with("Not read: "));
+                prop_assert_eq!(reports_deletion, matches!(at, At::After(..9)));
             }
         }
     }

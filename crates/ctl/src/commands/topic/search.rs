@@ -59,10 +59,10 @@ pub struct SearchArgs {
     pub undecodable: bool,
 
     /// Look for the key in every partition, which is the default
-    #[arg(long, conflicts_with = "partition")]
+    #[arg(long, conflicts_with_all = ["partition", "quick"])]
     pub all_partitions: bool,
 
-    /// Also look first where the key belonged when the topic had N partitions; may be repeated
+    /// Count the key's places among N partitions as likely too; may be repeated
     #[arg(long, value_name = "N", requires = "any_key", conflicts_with_all = ["partition", "all_partitions"])]
     #[arg(value_parser = value_parser!(i32).range(1..))]
     pub earlier_partitions: Vec<i32>,
@@ -86,7 +86,7 @@ impl SearchArgs {
             fields: Vec::new(),
         };
         let query = Query { fields: self.field, undecodable: self.undecodable };
-        // A producer may send a key to any partition, so these only decide the order.
+        // A producer may send a key to any partition, so without `--quick` these only decide the order.
         let candidates = |count: i32| {
             let counts =
                 self.earlier_partitions.iter().copied().filter(|earlier| *earlier < count).chain([count]);

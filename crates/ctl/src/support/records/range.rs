@@ -33,14 +33,21 @@ pub struct RangeArgs {
 
     /// Read only records with a timestamp before this time
     ///
-    /// Timestamps need not rise with the offsets, so the leaders examine the rest of each partition. --until-offset and
-    /// --limit end that earlier.
+    /// Timestamps need not rise with the offsets, so the leaders examine the rest of each partition, unless --quick is
+    /// given.
     #[arg(long, value_name = "TIME", value_parser = time::parse)]
     until: Option<Time>,
 
     /// Stop after printing N records
     #[arg(short = 'n', long, value_name = "N", value_parser = value_parser!(u64).range(1..))]
     pub limit: Option<u64>,
+
+    /// Read only the likely places, and exit with 10 if that leaves any offsets out
+    ///
+    /// With --until, each partition ends at its first record at or after that time. A search for a key reads only the
+    /// partitions that the usual partitioners choose for it.
+    #[arg(long, conflicts_with = "follow")]
+    pub quick: bool,
 
     /// Wait for new records, also in new partitions, until interrupted
     #[arg(short, long, conflicts_with_all = ["until", "until_offset"])]

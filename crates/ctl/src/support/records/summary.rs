@@ -10,6 +10,7 @@ use super::fields::Uncompared;
 
 /// The codes of [`NotRead`] that chronikctl assigns. Nodes assign those of the offsets that they skip.
 pub(super) const OTHER_PARTITION: &str = "other_partition";
+pub(super) const UNLIKELY: &str = "unlikely";
 pub(super) const OPEN_TRANSACTION: &str = "open_transaction";
 pub(super) const UNAVAILABLE: &str = "unavailable";
 pub(super) const LIMIT: &str = "limit";

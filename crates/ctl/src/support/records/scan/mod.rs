@@ -71,7 +71,7 @@ pub(crate) struct Scan<'a> {
     /// Whether standard error is for programs.
     is_structured: bool,
     partition_count: i32,
-    /// The partitions that are read before the others.
+    /// The partitions that are read before the others or, with `--quick`, instead of them.
     likely: BTreeSet<i32>,
     cursors: BTreeMap<i32, Cursor>,
     summary: Summary,
@@ -165,6 +165,7 @@ impl<'a> Scan<'a> {
             self.resolve(known.take()).await?;
             let has_read = self.read_to_ends().await?;
             if !self.range.follow && !self.retries_remain() {
+                self.is_incomplete |= self.summary.not_read.iter().any(|it| it.code == summary::UNLIKELY);
                 self.examine_held_back().await;
                 self.examine_sample().await;
                 return Ok(());

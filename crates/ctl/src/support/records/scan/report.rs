@@ -35,8 +35,11 @@ impl Scan<'_> {
             self.cursors.values().map(|cursor| i128::from(length(cursor).max(0))).sum()
         };
         let (done, total): (i128, i128) = (sum(|at| at.next - at.start), sum(|at| at.end - at.start));
+        let has_likely_places = self.range.until().is_some() || !self.likely.is_empty();
+        let can_be_quicker = has_likely_places && !self.range.quick && !self.range.follow;
+        let hint = if can_be_quicker { "; --quick reads less" } else { "" };
         self.console.progress(&format!(
-            "Searched {}% ({}), found {}",
+            "Searched {}% ({}), found {}{hint}",
             (100 * done / total.max(1)).min(100),
             bytes(self.summary.scanned_bytes),
             count(self.summary.records, "record"),
