@@ -3,10 +3,12 @@
 import json
 import random
 
+import cluster as clusters
 from cluster import until
 from confluent_kafka import Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 from test_records import INCOMPLETE, NOON, SECONDS, create, run, running, search, send, values
+from test_upgrade import Upgradable
 
 
 def not_read(summary):
@@ -98,3 +100,23 @@ def test_values_that_the_leaders_cannot_compare_are_counted_and_can_be_found(clu
         assert [one["offset"] for one in found] == [0]
         assert [(one["records"], one["offset"]) for one in summary["not_compared"]] == [(2, 1), (1, 5)]
     assert [one["offset"] for one in search(cluster, topic, "--undecodable", "--until-offset", 5)[0]] == [1, 4]
+
+
+def test_a_follower_applies_the_period_and_reports_at_once_what_it_cannot_compare(cluster, topic):
+    create(cluster, topic, 1, "retention.ms=-1")
+    with running(cluster, "search", topic, "--field", "n=1", "--since", NOON, "--follow", "--limit", 1, "--format", "%o") as follower:
+        send(cluster, topic, [{"value": "plain", "timestamp": NOON}])
+        assert follower.stderr.readline().startswith(b"Not compared: 1 record, first at 0:0")
+        send(cluster, topic, [{"value": '{"n": 1}', "timestamp": at} for at in (NOON - 1, NOON)])
+        assert (follower.stdout.read(), follower.wait(SECONDS)) == (b"2", INCOMPLETE)
+
+
+def test_a_search_is_complete_before_an_upgrade_is(topic):
+    with clusters.Cluster(1, Upgradable) as cluster:
+        create(cluster, topic, 1, "retention.ms=-1")
+        given = [(1, '{"n": 1}'), (9, '{"n": 1}'), (0, '{"n": 1}'), (2, "plain"), (3, '{"n": 2}'), (4, '{"n": 1}')]
+        send(cluster, topic, [{"value": value, "timestamp": NOON + at} for at, value in given])
+        found, summary = search(cluster, topic, "--field", "n=1", "--since", NOON + 1, "--until", NOON + 5, code=INCOMPLETE)
+        assert [one["offset"] for one in found] == [0, 5]
+        assert [(one["records"], one["offset"]) for one in summary["not_compared"]] == [(1, 3)]
+        assert values(cluster, "consume", topic, "--until", NOON + 3, "--last", 2) == ['{"n": 1}', "plain"]

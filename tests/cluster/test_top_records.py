@@ -104,6 +104,26 @@ def test_a_group_leads_to_its_committed_offset_across_transactions_and_deletions
         terminal.wait("was deleted: the log starts at offset 4", "offset 6  time")
 
 
+def test_a_search_counts_the_values_that_it_cannot_compare_and_finds_them(cluster):
+    checker.create(cluster, "top-mixed", 1)
+    producer = Producer(servers(cluster))
+    for value in ('{"n": 1}', "plain words", '{"n": 2}'):
+        producer.produce("top-mixed", value)
+    assert producer.flush(SECONDS) == 0
+    with top(cluster) as terminal:
+        select(terminal, "4", "top-mixed")
+        terminal.press("r")
+        terminal.wait("offset 2  time")
+        terminal.type("/undecodable")
+        terminal.press("Enter")
+        terminal.wait("with undecodable", "offset 1  time", "plain words")
+        terminal.press("Escape")
+        terminal.wait("records of top-mixed-0 ─")
+        terminal.type("/n=1")
+        terminal.press("Enter")
+        terminal.wait("offset 0  time", "Not compared: 1 record, such as offset 1")
+
+
 def test_a_key_without_the_right_is_told_what_it_needs(cluster):
     checker.create(cluster, "top-private", 1)
     for allow, expected in (("", "right records:read, which the key"), ("--allow records:read", "top-private-0 has no records")):
