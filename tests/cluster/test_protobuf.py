@@ -7,6 +7,7 @@ import json
 import random
 import re
 import uuid
+from pathlib import Path
 
 import cluster as clusters
 import pytest
@@ -35,10 +36,27 @@ KEYS = {
     "string": ["", "Köln", '"\n\0'],
 }
 SCALARS = KEYS | {"bytes": [b"", b"\0\xff"], "float": [0, 0.1, -1e30, float("inf")], "double": [0, 0.1, 5e-324, float("nan")]}
+# Values of the well-known types whose fields are restricted. The times have no trailing zeros, which only protoc writes.
+RESTRICTED = {
+    "google.protobuf.Timestamp": ["0001-01-01T00:00:00Z", "1969-12-31T23:59:59.123Z", "9999-12-31T23:59:59.999999999Z"],
+    "google.protobuf.Duration": ["0s", "-0.001s", "315576000000.000001s"],
+    "google.protobuf.FieldMask": ["", "a.b,c"],
+    "google.protobuf.Value": [None, False, "", {"a": [1.5, None, {}]}],
+    "google.protobuf.Any": [{}, {"@type": "x/Root"}, {"@type": "x/google.protobuf.Duration", "value": "1s"}],
+}
+WELL_KNOWN = [*RESTRICTED, *(f"google.protobuf.{name}" for name in ["Struct", "NullValue", "Empty", "Int64Value", "BytesValue"])]
+WELL_KNOWN_FILES = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"]
+INCLUDE = Path(protoc.__file__).parent / "_proto"
 
 
 def join(scope, name):
     return f"{scope}.{name}" if scope else name
+
+
+def root_file(imports, messages):
+    """Returns a file whose message has a field of each type."""
+    fields = [f"optional .{name} r{number} = {number};" for number, name in enumerate(messages, 1)]
+    return ['syntax = "proto2";', *(f'import "{name}";' for name in imports), "message Root {", *fields, "}"]
 
 
 class Generator:
@@ -52,13 +70,12 @@ class Generator:
         self.files = {}
         for index, package in enumerate(packages):
             self.files[f"d{index % 2}/f{index}.proto"] = self.file(package)
-        imports = [f'import "{name}";' for name in dice.sample(list(self.files), len(self.files))]
-        fields = [f"optional .{name} r{number} = {number};" for number, name in enumerate(self.messages, 1)]
-        self.files["root.proto"] = ['syntax = "proto2";', *imports, "message Root {", *fields, "}"]
+        self.files["root.proto"] = root_file(dice.sample(list(self.files), len(self.files)), self.messages)
 
     def file(self, package):
         syntax = self.dice.choice(["proto2", "proto3"])
         lines = [f'syntax = "{syntax}";', f"package {package};" if package else ""]
+        lines += [f'import "google/protobuf/{name}.proto";' for name in WELL_KNOWN_FILES]
         for name in self.files:
             if self.dice.random() < 0.5:
                 lines.append(f'import {self.dice.choice(["", "", "public"])} "{name}";')
@@ -97,6 +114,8 @@ class Generator:
     def kind(self):
         if self.dice.random() < 0.3:
             return self.dice.choice(list(SCALARS))
+        if self.dice.random() < 0.15:
+            return self.dice.choice(WELL_KNOWN)
         parts = ["", *self.dice.choice(self.types).split(".")]
         return ".".join(parts[self.dice.randrange(len(parts)) :])
 
@@ -106,6 +125,7 @@ class Generator:
         forms = [
             f"optional {kind} {name} = {number};",
             f"repeated {kind} {name} = {number};",
+            f"repeated sint64 {name} = {number} [packed = {self.dice.choice(['true', 'false'])}, json_name = 'j{number}'];",
             f"map<{self.dice.choice(list(KEYS))}, {kind}> f{number} = {number};",
             f"oneof o{number} {{ {kind} {name} = {number}; {self.kind()} g{number} = {20_000 + number}; }}",
             f"{kind} {name} = {number};"
@@ -116,12 +136,12 @@ class Generator:
 
 
 class Schema:
-    """Generated files without the lines that protoc rejects, and protoc's types for them."""
+    """Files without the lines that protoc rejects, and protoc's types for them."""
 
-    def __init__(self, dice, directory, capfd):
-        self.files, self.directory = Generator(dice).files, directory
+    def __init__(self, dice, files, directory, capfd):
+        self.files, self.directory = files, directory
         self.unresolved = []  # the file, the index and the text of each line with a type that protoc did not find
-        command = ["protoc", f"-I{directory}", "--include_imports", f"-o{directory}/set.binpb", "root.proto"]
+        command = ["protoc", f"-I{directory}", f"-I{INCLUDE}", "--include_imports", f"-o{directory}/set.binpb", "root.proto"]
         while self.write() or protoc.main(command) != 0:
             errors = capfd.readouterr().err.replace(f"{directory}/", "")
             faults = re.findall(r"^(\S+\.proto):(?:(\d+):\d+:)? (?!warning|Import )(.*)", errors, re.MULTILINE)
@@ -151,10 +171,12 @@ class Schema:
     def register(self, registry, as_text):
         """Returns the prefix of its records."""
         known = {}
-        for file in self.descriptors:
+        for file in (file for file in self.descriptors if file.name in self.files):
             text = "\n".join(self.files[file.name]) if as_text else base64.b64encode(file.SerializeToString()).decode()
             references = [
-                {"name": name, "subject": known[name]["subject"], "version": known[name]["version"]} for name in file.dependency
+                {"name": name, "subject": known[name]["subject"], "version": known[name]["version"]}
+                for name in file.dependency
+                if name in known
             ]
             known[file.name] = registry.register(
                 uuid.uuid4().hex, {"schemaType": "PROTOBUF", "schema": text, "references": references}
@@ -164,10 +186,13 @@ class Schema:
     def fill(self, dice, message, depth=0):
         def scalar(field):
             if field.enum_type:
-                return dice.choice([0, 1, -5] if field.enum_type.is_closed else [0, 1, -5, 99])
+                is_open = not field.enum_type.is_closed and field.enum_type.name != "NullValue"
+                return dice.choice([*field.enum_type.values_by_number, *[99] * is_open])
             name = next(name for name in SCALARS if getattr(field, f"TYPE_{name.upper()}") == field.type)
             return dice.choice(SCALARS[name])
 
+        if values := RESTRICTED.get(message.DESCRIPTOR.full_name):
+            return json_format.ParseDict(dice.choice(values), message, descriptor_pool=self.pool)
         for field in [*message.DESCRIPTOR.fields, *self.pool.FindAllExtensions(message.DESCRIPTOR)]:
             if dice.random() < 0.2 or (field.message_type and depth == 3):
                 continue
@@ -190,7 +215,10 @@ class Schema:
 
 
 def canonical(message):
-    return json_format.MessageToDict(message, preserving_proto_field_name=True, always_print_fields_with_no_presence=True)
+    pool = message.DESCRIPTOR.file.pool
+    return json_format.MessageToDict(
+        message, preserving_proto_field_name=True, always_print_fields_with_no_presence=True, descriptor_pool=pool
+    )
 
 
 @pytest.fixture(scope="module")
@@ -229,7 +257,7 @@ def decoded(single, topic, *flags):
 @pytest.mark.parametrize("seed", slow_except([str(seed) for seed in range(30)], "0"))
 def test_generated_schemas_and_records_decode_as_with_protoc(single, registry, tmp_path, capfd, seed):
     dice = random.Random(int(seed))
-    schemas = [Schema(dice, tmp_path / str(number), capfd) for number in range(SCHEMAS_PER_SEED)]
+    schemas = [Schema(dice, Generator(dice).files, tmp_path / str(number), capfd) for number in range(SCHEMAS_PER_SEED)]
     messages = [schema.fill(dice, schema.root()) for schema in schemas]
     expected, payloads = list(map(canonical, messages)), [message.SerializeToString() for message in messages]
     framed = [
@@ -252,6 +280,28 @@ def test_generated_schemas_and_records_decode_as_with_protoc(single, registry, t
         schema.write()
         done = single.nodes[0].ctl("topic", "consume", topic, "--proto", schema.directory / "root.proto")
         assert done.returncode == 2 and re.search(f"{name}: '.*' is not defined", done.stderr), (name, line, done.stderr)
+
+
+def test_googles_own_files_decode_as_with_protoc(single, registry, tmp_path, capfd):
+    """They have comments, services, custom options and copies of all built-in files."""
+    dice, files = random.Random(0), {}
+    for base in (INCLUDE, Path(money_pb2.__file__).parents[2]):
+        files |= {str(path.relative_to(base)): path.read_text().splitlines() for path in sorted(base.glob("google/**/*.proto"))}
+    imports = list(files)
+    described = Schema(dice, files | {"root.proto": root_file(imports, [])}, tmp_path, capfd).descriptors
+    # Custom options are not decoded as fields, and the messages of these files have them.
+    plain = [file for file in described if not re.search("descriptor|plugin|root", file.name)]
+    messages = [join(file.package, message.name) for file in plain for message in file.message_type]
+    assert len(messages) > 100
+    schema = Schema(dice, files | {"root.proto": root_file(imports, messages)}, tmp_path, capfd)
+    records = [schema.fill(dice, schema.root()) for _ in range(3)]
+    for prefix, flags in [
+        (b"", ["--proto", tmp_path / "root.proto"]),
+        (b"", ["--proto", tmp_path / "set.binpb"]),
+        (schema.register(registry, as_text=True), registry.flags),
+    ]:
+        topic = write(single, [prefix + record.SerializeToString() for record in records])
+        assert decoded(single, topic, *flags) == list(map(canonical, records)), flags
 
 
 def test_a_well_known_type_can_be_the_type_of_a_record(single, registry):
