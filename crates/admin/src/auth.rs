@@ -15,7 +15,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use chronik_admin_types::API_KEY_HEADER;
 use chronik_admin_types::ErrorCode::{KeyUnknown, Unauthorized};
-use chronik_admin_types::v1::{Access, BOUND_HEADER, Right, Role};
+use chronik_admin_types::v1::{ADMIN_API_CLIENT, Access, BOUND_HEADER, Right, Role};
 use chronik_config::settings::METRICS_REQUIRE_KEY;
 use chronik_kafka::{ClientLogin, LoginSecret};
 use chronik_metadata::{FIRST_KEY, MetadataImage};
@@ -194,7 +194,7 @@ pub(super) fn renew(server: &Server, principal: &Principal, host: &str) -> bool 
 fn record_key_use(server: &Server, id: &str, host: &str) {
     let login = ClientLogin {
         secret: LoginSecret::Key(id.to_owned()),
-        client_id: "admin API".into(),
+        client_id: ADMIN_API_CLIENT.into(),
         host: host.into(),
     };
     drop(server.clients.uses().open(login));

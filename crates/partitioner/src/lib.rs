@@ -5,7 +5,7 @@
 mod hashes;
 mod recognition;
 
-pub use recognition::{EarlierCount, Partitioning, Sample};
+pub use recognition::{EarlierCount, Evidence, Partitioning, Sample};
 
 use std::collections::BTreeSet;
 

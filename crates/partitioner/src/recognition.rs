@@ -19,16 +19,35 @@ use crate::{Partitioner, modulo};
 const KEYS_PER_STRAY: usize = 50;
 /// The most partition counts that explain one sample.
 const MAX_COUNTS: usize = 5;
-/// Earlier counts identify a partitioner only if they would fit another one with at most this probability.
+/// The fewest keys that show an earlier count, if they are so few that they could be strays.
+const MIN_KEYS_OF_COUNT: usize = 4;
+/// Earlier counts, or a rare partitioner, explain a sample only if they would fit it by chance with at most this
+/// probability.
 const MAX_CHANCE: f64 = 0.01;
 /// The number of keys from which one candidate is no coincidence, even with two partitions.
-const CONCLUSIVE_KEYS: u64 = 16;
+const CONCLUSIVE_KEYS: usize = 16;
+
+/// How well a sample identifies the partitioner. It is no number of keys, because a caller who may only write could
+/// then find out whether the topic has a certain key.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Evidence {
+    /// No record with a key was found.
+    #[default]
+    NoKeys,
+    /// The keys are few, and each candidate explains all of them.
+    FewKeys,
+    /// Enough keys have identified one partitioner.
+    Conclusive,
+    /// No single partitioner explains the keys beyond doubt.
+    Inconclusive,
+}
 
 /// The result of examining a topic's keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Partitioning {
-    /// The number of different keys that were examined; 0 if no record with a key was found.
-    pub sampled_keys: u64,
+    /// How certain the candidates are.
+    pub evidence: Evidence,
     /// The partitioners that the producers may use. There are several if the keys are few or the producers differ,
     /// and none if no known partitioner explains the keys. Without keys it is `murmur2`.
     pub candidates: Vec<Partitioner>,
@@ -48,7 +67,7 @@ pub struct EarlierCount {
 impl Partitioning {
     /// Whether enough keys have identified one partitioner.
     pub fn is_conclusive(&self) -> bool {
-        self.candidates.len() == 1 && self.sampled_keys >= CONCLUSIVE_KEYS
+        self.evidence == Evidence::Conclusive
     }
 
     /// Returns the partition of a key, if there are candidates and all of them choose the same.
@@ -110,23 +129,30 @@ impl Sample {
 
     /// Finds the partitioners that explain the sample of a topic that has `count` partitions.
     pub fn recognise(&self, count: i32) -> Partitioning {
-        let sampled_keys = self.size() as u64;
+        if self.keys.is_empty() {
+            return Partitioning { candidates: vec![Partitioner::Murmur2], ..Partitioning::default() };
+        }
+        let evidence = |candidates: &[Partitioner], otherwise: Evidence| {
+            if candidates.len() == 1 && self.size() >= CONCLUSIVE_KEYS {
+                Evidence::Conclusive
+            } else {
+                otherwise
+            }
+        };
         let misses = |used: &[Partitioner]| {
             self.keys.iter().filter(|key| !used.iter().any(|it| key.fits(*it, count))).count()
         };
         let mut exact = all_that(|it| misses(&[it]) == 0);
-        if self.keys.is_empty() {
-            exact = vec![Partitioner::Murmur2];
-        } else if exact.contains(&Partitioner::Murmur2) || exact.contains(&Partitioner::Crc32) {
-            // Beside the most common partitioners, a rare variant that fits a few keys is a coincidence.
+        if self.chance(&[count], count) > MAX_CHANCE {
             exact.retain(|it| !matches!(it, Partitioner::Fnv1aReference | Partitioner::KafkajsLegacy));
         }
         if !exact.is_empty() {
-            return Partitioning { sampled_keys, candidates: exact, earlier_counts: Vec::new() };
+            let evidence = evidence(&exact, Evidence::FewKeys);
+            return Partitioning { evidence, candidates: exact, earlier_counts: Vec::new() };
         }
 
         let counts: Vec<_> = Partitioner::VARIANTS.iter().map(|it| self.counts(*it, count)).collect();
-        let mut candidates = all_that(|it| misses(&[it]) * KEYS_PER_STRAY <= self.size());
+        let mut candidates = all_that(|it| self.size() >= KEYS_PER_STRAY && self.are_strays(misses(&[it])));
         if candidates.is_empty() {
             candidates = all_that(|it| Partitioner::VARIANTS.iter().any(|other| misses(&[it, *other]) == 0));
         }
@@ -138,21 +164,35 @@ impl Sample {
             let earlier = counts.into_iter().flatten().filter(move |earlier| *earlier < count);
             earlier.map(move |partition_count| EarlierCount { partitioner, partition_count })
         });
-        Partitioning { sampled_keys, candidates, earlier_counts: earlier_counts.collect() }
+        let evidence = evidence(&candidates, Evidence::Inconclusive);
+        Partitioning { evidence, candidates, earlier_counts: earlier_counts.collect() }
     }
 
-    /// Returns a few partition counts up to `count` with which the partitioner places every key, if there are such.
+    fn are_strays(&self, keys: usize) -> bool {
+        keys * KEYS_PER_STRAY <= self.size()
+    }
+
+    /// Returns a few partition counts up to `count` with which the partitioner places all keys but strays, if there are
+    /// such.
     fn counts(&self, partitioner: Partitioner, count: i32) -> Option<Vec<i32>> {
         let (mut rest, mut counts): (Vec<_>, _) = (self.keys.iter().collect(), Vec::new());
+        let mut last_explained = 0;
         while !rest.is_empty() {
             let explained = |count: i32| rest.iter().filter(|key| key.fits(partitioner, count)).count();
             // Of equal counts the last one wins, so the present one is preferred.
             let best = (1..=count).max_by_key(|count| explained(*count))?;
-            if explained(best) * (MAX_COUNTS - counts.len()) < rest.len() {
+            let (explained, remaining_counts) = (explained(best), MAX_COUNTS - counts.len());
+            // A count that leaves about as many keys as it explains has fitted strays by chance.
+            if self.are_strays(rest.len()) && rest.len() * 2 <= last_explained {
+                if remaining_counts == 0 || explained < MIN_KEYS_OF_COUNT || explained * 2 <= rest.len() {
+                    break;
+                }
+            } else if explained * remaining_counts * 3 < rest.len() * 2 {
                 return None;
             }
             rest.retain(|key| !key.fits(partitioner, best));
             counts.push(best);
+            last_explained = explained;
         }
         counts.sort_unstable();
         Some(counts)
@@ -203,7 +243,7 @@ mod tests {
     #[test]
     fn a_topic_without_keys_uses_murmur2() {
         let found = Sample::default().recognise(6);
-        assert_eq!((&found.candidates[..], found.is_conclusive()), (&[Murmur2][..], false));
+        assert_eq!((&found.candidates[..], found.evidence), (&[Murmur2][..], Evidence::NoKeys));
     }
 
     #[test]
@@ -224,7 +264,39 @@ mod tests {
         let found = sample(&[(Crc32, 6, same..same + 1)]).recognise(6);
         assert!(found.candidates.starts_with(&[Murmur2, Crc32]), "{found:?}");
         assert_eq!(found.partition(&key(same), 6), Some(Crc32.partition(&key(same), 6)));
-        assert_eq!(found.partition(&key(other), 6), None);
+        assert_eq!((found.partition(&key(other), 6), found.evidence), (None, Evidence::FewKeys));
+    }
+
+    #[test]
+    fn one_key_identifies_no_rare_partitioner() {
+        for number in 0..50 {
+            let found = sample(&[(Partitioner::KafkajsLegacy, 6, number..number + 1)]).recognise(6);
+            assert_ne!(found.candidates, [Partitioner::KafkajsLegacy]);
+        }
+    }
+
+    #[test]
+    fn strays_neither_hide_nor_feign_an_earlier_count() {
+        for partition in 0..12 {
+            for counts in [&[12][..], &[5, 12]] {
+                let producers: Vec<_> = counts.iter().map(|count| (Crc32, *count, 0..200)).collect();
+                let mut sample = sample(&producers);
+                for number in 1000..1003 {
+                    sample.add(&key(number), partition);
+                }
+                let found = sample.recognise(12);
+                assert_eq!(
+                    (&found.candidates[..], &growth(&found)[..]),
+                    (&[Crc32][..], &counts[..counts.len() - 1])
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_small_share_of_old_keys_shows_an_earlier_count() {
+        let found = sample(&[(Crc32, 5, 0..20), (Crc32, 12, 20..2000)]).recognise(12);
+        assert_eq!((found.is_conclusive(), growth(&found)), (true, vec![5]));
     }
 
     #[test]

@@ -69,6 +69,9 @@ pub struct TopicClients {
     pub missing_nodes: Vec<i32>,
 }
 
+/// The `client_id` of the callers that read or write records through the admin API.
+pub const ADMIN_API_CLIENT: &str = "admin API";
+
 /// A client that used a topic recently. Connections with the same client id, user and address count as one
 /// client.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

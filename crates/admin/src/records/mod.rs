@@ -63,7 +63,7 @@ fn note_caller(call: &Call, topic: &str, does: Use) {
     if let Some(topic) = call.context.metadata.image().topic(topic) {
         let (key_id, host) = (&call.caller.key_id, call.caller.host.clone());
         let by = Identity { principal: format!("Key:{key_id}").into(), host: host.into() };
-        call.clients.note_other(topic.id, "admin API".to_owned(), by, does, Instant::now());
+        call.clients.note_other(topic.id, v1::ADMIN_API_CLIENT.to_owned(), by, does, Instant::now());
     }
 }
 

@@ -11,7 +11,8 @@ use std::time::Duration;
 use chronik_admin_types::v1::{
     IsolationLevel, Partitioning, PartitioningRequest, ReadRecordsRequest, RecordOffsetsRequest, RecordPage,
 };
-use chronik_partitioner::Sample;
+use chronik_metadata::incoming;
+use chronik_partitioner::{Evidence, Sample};
 use chronik_util::blocking;
 use futures::future::join_all;
 use tokio::time::{Instant, timeout_at};
@@ -20,10 +21,13 @@ use super::{RecordAccess, partition_unavailable};
 use crate::base::caller::Caller;
 use crate::base::errors::ServiceError;
 
-/// The offsets that are read at each end of a partition. The oldest records reveal earlier partition counts.
-const END_OFFSETS: i64 = 100;
-/// The most partitions that are sampled, and the most pages that are read if their ends are not conclusive.
-const MAX_PARTITIONS: usize = 128;
+/// The most offsets that are read at an end of a partition.
+const END_OFFSETS: usize = 100;
+/// The most partitions that are sampled. In a compacted topic, tombstones depend on every earlier partition count, which
+/// only the oldest records of the partitions that it has added reveal.
+const MAX_PARTITIONS: usize = 20;
+const MAX_COMPACTED_PARTITIONS: usize = 128;
+/// The most pages that are read if the ends are not conclusive.
 const MAX_FURTHER_PAGES: usize = 32;
 /// No further page is read when the sample has this many keys, or has some and has taken this many bytes.
 const ENOUGH_KEYS: usize = 2_000;
@@ -43,7 +47,10 @@ impl RecordAccess {
         PartitioningRequest { topic_id }: PartitioningRequest,
         caller: &Caller,
     ) -> Result<Partitioning, ServiceError> {
-        self.writable_topic(&self.context.metadata.image(), name, topic_id.as_deref(), caller)?;
+        let image = self.context.metadata.image();
+        let topic = self.writable_topic(&image, name, topic_id.as_deref(), caller)?;
+        let is_compacted = incoming(topic, &self.context.topic_defaults()).requires_keys;
+        drop(image);
         // Aborted and undecided records were placed by the same producers.
         let isolation = IsolationLevel::ReadUncommitted;
         let request = RecordOffsetsRequest { isolation, topic_id, ..RecordOffsetsRequest::default() };
@@ -63,13 +70,16 @@ impl RecordAccess {
                 .map(|it| partition_unavailable(name, it.partition, &it.reason)),
         };
         let filled = offsets.partitions.iter().filter(|it| it.log_start_offset < it.end_offset);
-        let logs = filled.take(MAX_PARTITIONS).map(|it| (it.partition, it.log_start_offset..it.end_offset));
-        let mut logs: Vec<Span> = logs.collect();
-        let ends: Vec<Span> = logs.iter().flat_map(ends).collect();
+        let logs: Vec<Span> = filled.map(|it| (it.partition, it.log_start_offset..it.end_offset)).collect();
+        let mut logs = spread(&logs, if is_compacted { MAX_COMPACTED_PARTITIONS } else { MAX_PARTITIONS });
+        let ends_per_log = if is_compacted { 2 } else { 1 };
+        let length = END_OFFSETS.min(ENOUGH_KEYS / (ends_per_log * logs.len()).max(1));
+        let ends: Vec<Span> =
+            logs.iter().flat_map(|log| ends(log, length as i64).take(ends_per_log)).collect();
 
         for spans in ends.chunks(PARALLEL_READS) {
             if !sampler.is_full() {
-                sampler.read(spans, Some(END_OFFSETS as u32)).await?;
+                sampler.read(spans, Some(length as u32)).await?;
             }
         }
         let mut found = sampler.recognise().await?;
@@ -82,16 +92,23 @@ impl RecordAccess {
             found = sampler.recognise().await?;
         }
         match sampler.error {
-            Some(error) if found.sampled_keys == 0 => Err(error),
+            Some(error) if found.evidence == Evidence::NoKeys => Err(error),
             _ => Ok(found),
         }
     }
 }
 
+/// Selects at most `most` logs at even distances.
+fn spread(logs: &[Span], most: usize) -> Vec<Span> {
+    let selected = most.min(logs.len());
+    (0..selected).map(|index| logs[index * logs.len() / selected].clone()).collect()
+}
+
 /// Returns the newest and the oldest offsets of a log.
-fn ends((partition, log): &Span) -> impl Iterator<Item = Span> {
-    let tail = log.start.max(log.end - END_OFFSETS);
-    let ends = [tail..log.end, log.start..tail.min(log.start + END_OFFSETS)];
+fn ends((partition, log): &Span, length: i64) -> impl Iterator<Item = Span> {
+    let tail = log.start.max(log.end - length);
+    // Compaction leaves gaps, so only the number of records limits the oldest ones.
+    let ends = [tail..log.end, log.start..tail];
     ends.into_iter().filter(|offsets| !offsets.is_empty()).map(|offsets| (*partition, offsets))
 }
 

@@ -14,6 +14,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_util::{blocking, now_ms};
 use kafka_protocol::error::ResponseError;
+use parking_lot::Mutex;
 
 use super::{RecordAccess, partition_unavailable, same_topic, topic_id};
 use crate::base::caller::Caller;
@@ -34,8 +35,10 @@ const COMPRESSIONS: [(Codec, i32, usize); 7] = [
     (Codec::Zstd, 12, usize::MAX),
     (Codec::Gzip, 9, 16 << 20),
     (Codec::Zstd, 19, 16 << 20),
-    (Codec::Zstd, 22, 16 << 20),
+    (Codec::Zstd, 22, 4 << 20),
 ];
+/// The highest levels need up to 100 MiB each, so one batch at a time may use them.
+static HIGH_LEVELS: Mutex<()> = Mutex::new(());
 
 impl RecordAccess {
     /// Returns a topic's limits for writes and, unless this is a dry run, a new producer id.
@@ -197,7 +200,8 @@ fn compress_to_fit(batch: &Bytes, max_bytes: usize, now_ms: i64) -> Option<Bytes
     let limits =
         Limits { max_message_bytes: usize::MAX, max_expanded_bytes: MAX_WRITE_BODY, ..Limits::default() };
     let affordable = COMPRESSIONS.iter().filter(|(.., largest)| batch.len() <= *largest);
-    affordable.copied().find_map(|(codec, level, _)| {
+    affordable.copied().find_map(|(codec, level, largest)| {
+        let _turn = (largest < usize::MAX).then(|| HIGH_LEVELS.lock());
         let compression = Some(Compression { codec, level });
         let rules = Rules { limits: limits.clone(), compression, now_ms, ..Rules::default() };
         prepare(batch.clone(), &rules).ok().map(|(batch, _)| batch).filter(|batch| batch.len() <= max_bytes)

@@ -61,16 +61,10 @@ impl<'a> ExpiryCheck<'a> {
 
     fn confirm(&self, risk: &str) -> Result<(), Failure> {
         let ProduceArgs { topic, file, change, .. } = self.args;
-        let failure = |message, exit_code| Failure {
-            code: "not_confirmed".into(),
-            message,
-            exit_code,
-            ..Failure::default()
-        };
         // Without a file, the reply would be read as a record.
         let prompts = self.call.decides(change) && file.as_ref().is_some_and(|path| path.as_os_str() != "-");
         if !prompts && !change.yes && !change.dry_run {
-            return Err(failure(format!("{risk}. To write such records anyway, pass --yes"), 2));
+            return Err(Failure::not_confirmed(format!("{risk}. To write such records anyway, pass --yes")));
         }
         notify(
             self.call.session.console,
@@ -82,6 +76,9 @@ impl<'a> ExpiryCheck<'a> {
         }
         let passed =
             self.call.pass(change, &format!("write expired records to topic {topic}"), Risk::Destructive);
-        passed.map_err(|error| failure("writing expired records was not confirmed".into(), error.exit_code()))
+        passed.map_err(|error| Failure {
+            exit_code: error.exit_code(),
+            ..Failure::not_confirmed("writing expired records was not confirmed".into())
+        })
     }
 }

@@ -1,7 +1,10 @@
 //! Reads the input of `topic produce` in portions that fit into one batch, and rejects invalid lines.
 
+use std::time::Duration;
+
 use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::v1::{NewRecord, ProducerInfo, RecordBytes};
+use tokio::time::{Instant, timeout_at};
 
 use super::ProduceArgs;
 use super::placement::Placement;
@@ -12,6 +15,8 @@ use crate::support::records::parse::{LineFormat, Origin, Parsed, Parser};
 /// The most records and bytes of a chunk. A larger record is a chunk of its own.
 const CHUNK_RECORDS: usize = 2_000;
 const CHUNK_BYTES: usize = 1 << 20;
+/// How long the first lines of a copy wait for more, because a few keys do not reveal the source's partitioner.
+const SOURCE_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Upper bounds on what a batch, a record and a header need in addition to keys and values.
 const BATCH_OVERHEAD: usize = 61;
 const RECORD_OVERHEAD: usize = 36;
@@ -59,10 +64,11 @@ impl<'a> Input<'a> {
     ) -> (Vec<Line>, Option<Result<(), Failure>>) {
         let max_bytes = CHUNK_BYTES.min(self.producer.max_message_bytes as usize);
         let (mut chunk, mut bytes) = (Vec::new(), BATCH_OVERHEAD);
+        let mut deadline = None;
         for _ in 0..CHUNK_RECORDS {
             let line = match self.held.take() {
                 Some(held) => held,
-                None => match self.lines.next(chunk.is_empty()).await {
+                None => match self.next(chunk.is_empty(), deadline).await {
                     Ok(Next::Line(text)) => match self.line(&text, placement) {
                         Ok(Some(line)) => line,
                         Ok(None) => continue,
@@ -83,9 +89,19 @@ impl<'a> Input<'a> {
                 self.held = Some(line);
                 break;
             }
+            if deadline.is_none() && placement.may_adopt_source(&line) {
+                deadline = Some(Instant::now() + SOURCE_SAMPLE_TIMEOUT);
+            }
             chunk.push(line);
         }
         (chunk, None)
+    }
+
+    async fn next(&mut self, is_first: bool, deadline: Option<Instant>) -> Result<Next, String> {
+        match deadline {
+            Some(deadline) => timeout_at(deadline, self.lines.next(true)).await.unwrap_or(Ok(Next::Pending)),
+            None => self.lines.next(is_first).await,
+        }
     }
 
     /// Parses and checks the line that was read last.

@@ -1,14 +1,16 @@
 //! `topic produce`: writes one record for each line of its input.
 //!
-//! [`input`] reads the lines of a chunk, [`placement`] chooses their partitions, [`expiry_check`] finds expired records,
-//! and [`report`] states the outcome.
+//! [`input`] reads the lines of a chunk, and [`placement`] chooses their partitions with the result of [`recognition`].
+//! [`expiry_check`] and [`order_check`] find records that need a confirmation, and [`report`] states the outcome.
 //!
 //! Must never: end without saying which lines were written; write an expired record, or join lines that end in CR,
 //! without a confirmation.
 
 mod expiry_check;
 mod input;
+mod order_check;
 mod placement;
+mod recognition;
 mod report;
 
 use std::cell::Cell;
@@ -17,9 +19,9 @@ use std::fs::File;
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::pin::pin;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use chronik_admin_types::v1::{PartitioningRequest, ProducerRequest};
+use chronik_admin_types::v1::ProducerRequest;
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_partitioner::Partitioner;
 use chronik_util::now_ms;
@@ -29,13 +31,13 @@ use crate::support::call::{Call, help_end};
 use crate::support::completion;
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::records::lines::Lines;
+use crate::support::records::notify;
 use crate::support::records::parse::{LineArgs, Parser};
 use crate::support::records::writer::{Incomplete, Writer};
-use crate::support::records::{PAUSE, cause, notify};
 
 use expiry_check::ExpiryCheck;
-use input::{Input, Line, check_partition};
-use placement::{Need, Placement, PlacementArgs};
+use input::{Input, check_partition};
+use placement::{Placement, PlacementArgs};
 use report::{Failure, Produced, describe};
 
 /// The arguments of `topic produce`.
@@ -107,7 +109,8 @@ impl ProduceArgs {
         }
         let lines = file.map_or_else(|| Lines::new(io::stdin()), Lines::new);
         let mut input = Input::new(&self, &producer, parser, lines);
-        let mut placement = Placement::new(&self.placement, self.partitioner, &producer, now_ms() as u64);
+        let mut placement =
+            Placement::new(&self.placement, self.partitioner, &producer, self.change.yes, now_ms() as u64);
         let failure = copy(call, &mut input, &mut placement, &mut writer, &mut expiry).await.err();
 
         let partitions: Vec<_> = writer.written.into_values().collect();
@@ -144,7 +147,7 @@ async fn copy(
         let next_line = input.next_line();
         let prepared = async {
             let (lines, end) = input.chunk(placement).await;
-            learn_partitioning(writer, placement, &lines).await?;
+            recognition::learn(writer, placement, &lines).await?;
             Ok((placement.place(lines)?, end))
         };
         let (chunk, end) = tokio::select! {
@@ -180,33 +183,5 @@ async fn copy(
             None if stop.get() => return Err(Failure::interrupted(next_line)),
             None => {}
         }
-    }
-}
-
-/// Requests the partitioner of the topic's producers when the first lines depend on it.
-async fn learn_partitioning(
-    writer: &Writer<'_>,
-    placement: &mut Placement<'_>,
-    lines: &[Line],
-) -> Result<(), Failure> {
-    let need = placement.need(lines);
-    if need == Need::Nothing {
-        return Ok(());
-    }
-    let request = PartitioningRequest { topic_id: Some(writer.producer.topic_id.clone()) };
-    let began = Instant::now();
-    loop {
-        match writer.client.partitioning(writer.topic, &request).await {
-            Ok(found) => placement.learn(found, lines),
-            Err(error)
-                if need == Need::Required && error.is_passing() && began.elapsed() < writer.timeout =>
-            {
-                tokio::time::sleep(PAUSE).await;
-                continue;
-            }
-            Err(error) if need == Need::Required => return Err(Failure::unsampled(error)),
-            Err(error) => placement.proceed_unchecked(&cause(&error)),
-        }
-        return Ok(());
     }
 }

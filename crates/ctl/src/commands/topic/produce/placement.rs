@@ -5,12 +5,13 @@
 use std::collections::BTreeSet;
 
 use chronik_admin_types::v1::{NewRecord, Partitioning, ProducerInfo};
-use chronik_partitioner::{Partitioner, Sample};
+use chronik_partitioner::{Evidence, Partitioner, Sample};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
 use strum::VariantArray;
 
 use super::input::Line;
+use super::order_check::OrderCheck;
 use super::report::Failure;
 use crate::support::records::parse::Origin;
 use crate::support::records::writer::Chunk;
@@ -66,6 +67,8 @@ pub(super) struct Placement<'a> {
     topic: &'a ProducerInfo,
     /// `None` until it has been requested.
     partitioning: Option<Partitioning>,
+    /// Present if the topic is compacted, and the user has not accepted every order.
+    order: Option<OrderCheck>,
     /// Selects the partition of records without a key. As in the Java client, it changes with every batch.
     sticky: u64,
     /// Messages for the user, and how many of them have been shown.
@@ -79,6 +82,7 @@ impl<'a> Placement<'a> {
         args: &'a PlacementArgs,
         chosen: Option<Partitioner>,
         topic: &'a ProducerInfo,
+        is_confirmed: bool,
         seed: u64,
     ) -> Self {
         Self {
@@ -86,6 +90,7 @@ impl<'a> Placement<'a> {
             chosen,
             topic,
             partitioning: None,
+            order: (topic.requires_keys && !is_confirmed).then(OrderCheck::default),
             sticky: seed,
             notes: Vec::new(),
             shown: 0,
@@ -104,25 +109,48 @@ impl<'a> Placement<'a> {
         lines.iter().filter(|_| self.partitioning.is_none()).map(need).max().unwrap_or(Need::Nothing)
     }
 
+    /// Whether the lines beside this one may decide the partitioner, because the topic may have no keys.
+    pub(super) fn may_adopt_source(&self, line: &Line) -> bool {
+        self.other_count(line).is_some()
+            && self.chosen.is_none()
+            && self.need(std::slice::from_ref(line)) == Need::Required
+    }
+
     /// Takes the result of sampling the topic. A topic without keys adopts the partitioner of a copy's source.
     pub(super) fn learn(&mut self, mut partitioning: Partitioning, lines: &[Line]) {
         if let Some(chosen) = self.chosen {
             partitioning.candidates = vec![chosen];
-        } else if partitioning.sampled_keys == 0
+        } else if partitioning.evidence == Evidence::NoKeys
             && let Some(count) = lines.iter().find_map(|line| self.other_count(line))
             && let Some(first) = source_sample(lines, Some(count)).recognise(count).candidates.first()
         {
             partitioning.candidates = vec![*first];
+        } else if let [only] = partitioning.candidates[..]
+            && only != Partitioner::Murmur2
+            && !partitioning.is_conclusive()
+            && self.need(lines) == Need::Required
+        {
+            self.note(format!(
+                "The topic has few keys. They fit the partitioner {only} ({}); --partitioner selects another one.",
+                only.clients()
+            ));
         }
         self.partitioning = Some(partitioning);
     }
 
-    /// Goes on without a sample of the topic, after a [`Need::Check`].
-    pub(super) fn proceed_unchecked(&mut self, cause: &str) {
-        self.partitioning = Some(Partitioning::default());
-        self.note(format!(
-            "Warning: it is unknown whether the keys have records in other partitions: {cause}."
-        ));
+    /// Goes on as if the topic had no keys, with a warning.
+    pub(super) fn proceed_unsampled(&mut self, cause: &str, lines: &[Line]) {
+        let is_guess = self.need(lines) == Need::Required;
+        self.learn(Sample::default().recognise(self.topic.partition_count), lines);
+        self.note(if is_guess {
+            format!(
+                "Warning: the partitioner of the topic's producers is unknown, because {cause}. Keys are placed with {}; \
+                 --partitioner selects another one.",
+                self.candidate_names()
+            )
+        } else {
+            format!("Warning: it is unknown whether the keys have records in other partitions: {cause}.")
+        });
     }
 
     /// Returns the messages that have not been shown yet.
@@ -154,11 +182,17 @@ impl<'a> Placement<'a> {
                             add(earlier, line.number, line.record.clone());
                         }
                     }
+                    if let Some(order) = &mut self.order {
+                        order.check(key, &line)?;
+                    }
                     self.note_other_count(&line);
                     partition
                 }
             };
             add(partition, line.number, line.record);
+        }
+        if self.order.as_ref().is_some_and(OrderCheck::is_full) {
+            self.note(UNCHECKED_ORDER_NOTE.into());
         }
         Ok(chunk)
     }
@@ -194,7 +228,7 @@ impl<'a> Placement<'a> {
     /// Returns the partition count of a copy's source, if the topic has another one.
     fn other_count(&self, line: &Line) -> Option<i32> {
         let Origin::Copied { count, .. } = line.origin else { return None };
-        count.filter(|count| *count != self.topic.partition_count && !self.args.repartition)
+        count.filter(|count| *count != self.topic.partition_count)
     }
 
     fn deletes(&self, record: &NewRecord) -> bool {
@@ -268,13 +302,16 @@ impl<'a> Placement<'a> {
         if std::mem::replace(&mut self.has_noted_count, true) {
             return;
         }
-        let names: Vec<_> =
-            self.partitioning.iter().flat_map(|it| &it.candidates).map(<&str>::from).collect();
         self.note(format!(
             "The source has {source} partitions and this topic has {}, so the keys are repartitioned with {}.",
             self.topic.partition_count,
-            names.join(" or ")
+            self.candidate_names()
         ));
+    }
+
+    fn candidate_names(&self) -> String {
+        let candidates = self.partitioning.iter().flat_map(|it| &it.candidates);
+        candidates.map(<&str>::from).collect::<Vec<_>>().join(" or ")
     }
 
     fn note(&mut self, text: String) {
@@ -284,8 +321,8 @@ impl<'a> Placement<'a> {
     }
 }
 
-const EARLIER_NOTE: &str =
-    "Partitions were added to the topic, so tombstones also go to the partitions that their keys had before.";
+const EARLIER_NOTE: &str = "Some keys date from a smaller partition count, so tombstones also go to the partitions that their keys had then.";
+const UNCHECKED_ORDER_NOTE: &str = "Warning: the keys are too many to check them all. An older record may replace a newer one from another partition.";
 const COPY_REMEDY: &str = "Pass --repartition to place the keys anew, or --keep-partitions";
 
 /// Collects the keys of the lines that were copied from a topic with this partition count.
@@ -333,7 +370,7 @@ mod tests {
             let record = NewRecord { key: Some(key[..].into()), ..NewRecord::default() };
             lines.push(Line { number, record, origin: origin(&key) });
         }
-        let mut placement = Placement::new(args, chosen, &topic, 0);
+        let mut placement = Placement::new(args, chosen, &topic, false, 0);
         if placement.need(&lines) != Need::Nothing {
             placement.learn(sample.recognise(6), &lines);
         }
@@ -389,7 +426,7 @@ mod tests {
                 place(&usual, None, &[(Fnv1a, 6)], copied(Crc32, count, true)),
                 Ok(partitions(Fnv1a, 6))
             );
-            assert_eq!(place(&anew, None, &[], copied(Crc32, count, true)), Ok(partitions(Murmur2, 6)));
+            assert_eq!(place(&anew, None, &[], copied(Crc32, count, true)), Ok(partitions(Crc32, 6)));
         }
         assert_eq!(place(&keep, None, &[(Fnv1a, 6)], copied(Crc32, 3, true)), Ok(partitions(Crc32, 3)));
         assert!(

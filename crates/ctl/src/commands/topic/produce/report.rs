@@ -56,6 +56,11 @@ impl Failure {
         Self { code: "partition_uncertain".into(), message, exit_code: 2, ..Self::default() }
     }
 
+    /// A risk needs `--yes`. The caller sets `next_line`.
+    pub(super) fn not_confirmed(message: String) -> Self {
+        Self { code: "not_confirmed".into(), message, exit_code: 2, ..Self::default() }
+    }
+
     /// The topic's keys could not be sampled. The caller sets `next_line`.
     pub(super) fn unsampled(error: AdminError) -> Self {
         let message = format!(
