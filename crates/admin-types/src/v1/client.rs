@@ -142,6 +142,13 @@ pub struct ClientVitals {
     pub diagnoses: Vec<Diagnosis>,
 }
 
+impl ClientVitals {
+    /// Returns the client id, or else an address: a name that `why client` accepts.
+    pub fn name(&self) -> &str {
+        self.hosts.first().filter(|_| self.client_id.is_empty()).unwrap_or(&self.client_id)
+    }
+}
+
 /// The errors of one API with one code.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]

@@ -127,7 +127,7 @@ impl ClientCommand {
         let recent = |width| {
             let list = &vitals.clone()?.by_application();
             let first = list.clients.first()?;
-            let why = CommandLine::new("why client").operand(vitals::name(first)).to_string();
+            let why = CommandLine::new("why client").operand(first.name()).to_string();
             let next = first.diagnoses.first().map(|_| call.next("\nTo see the cause and the remedy", &why));
             let (period, table) = (vitals::period(list), vitals::table(list, width));
             Some(format!("\nClients in {period}:\n{table}{}", next.unwrap_or_default()))

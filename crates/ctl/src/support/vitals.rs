@@ -24,11 +24,6 @@ pub async fn fetch_optional(
     None
 }
 
-/// The client id, or else an address: a name that `why client` accepts.
-pub fn name(client: &ClientVitals) -> &str {
-    client.hosts.first().filter(|_| client.client_id.is_empty()).unwrap_or(&client.client_id)
-}
-
 /// Renders a byte rate.
 pub fn rate(bytes_per_sec: f64) -> String {
     format!("{}/s", bytes(whole(bytes_per_sec.ceil())))
@@ -61,7 +56,7 @@ pub fn table(list: &ClientActivity, width: Option<u16>) -> String {
         let ids =
             application.filter(|it| it.client_count > 1).map(|it| format!(" ({} ids)", it.client_count));
         vec![
-            name(it).to_owned() + &ids.unwrap_or_default(),
+            it.name().to_owned() + &ids.unwrap_or_default(),
             known(it.principal.as_ref(), Clone::clone),
             format!("{:.1}", it.requests_per_sec),
             rate(it.produced_bytes_per_sec),

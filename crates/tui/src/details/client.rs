@@ -15,7 +15,7 @@ use crate::draw::rule::rule;
 use crate::draw::theme::{ACCENT, DIM, WARNING};
 use crate::draw::unit::Unit;
 use crate::panels::Look;
-use crate::views::clients::{milliseconds, name};
+use crate::views::clients::milliseconds;
 
 /// Its panels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
     let Some(client) = look.data.clients.get(index) else { return };
     let content = content(look, client, part);
     let (title, note) = match part {
-        Part::Diagnoses => (name(client), client.principal.as_deref().unwrap_or("not authenticated")),
+        Part::Diagnoses => (client.name(), client.principal.as_deref().unwrap_or("not authenticated")),
         Part::Errors => ("errors", "most frequent first"),
         Part::Traffic => ("traffic", ""),
     };

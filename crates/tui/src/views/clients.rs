@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use chronik_admin_types::v1::{ClientActivity, ClientVitals};
+use chronik_admin_types::v1::ClientActivity;
 use chronik_common::admin::ids;
 use chronik_util::CommandLine;
 use chronik_util::units::{duration, grouped};
@@ -30,11 +30,6 @@ const COLUMNS: [Column; 10] = [
     number("req/s", 7, 9),
     names("principal", 16, 8),
 ];
-
-/// Returns the client id, or else an address: a name that `why client` accepts.
-pub(crate) fn name(client: &ClientVitals) -> &str {
-    client.hosts.first().filter(|_| client.client_id.is_empty()).unwrap_or(&client.client_id)
-}
 
 /// Renders a duration in milliseconds.
 pub(crate) fn milliseconds(ms: f64) -> String {
@@ -84,7 +79,7 @@ impl Rows for Clients {
 
     fn name<'a>(&self, data: Data<'a>, index: usize) -> Cow<'a, str> {
         let client = &data.clients[index];
-        format!("{} {}", name(client), client.principal.as_deref().unwrap_or_default()).into()
+        format!("{} {}", client.name(), client.principal.as_deref().unwrap_or_default()).into()
     }
 
     /// Clients with a diagnosis come first, then those with errors. Others keep the nodes' order, by traffic.
@@ -105,7 +100,7 @@ impl Rows for Clients {
             7 => Order::count(client.batch_bytes),
             8 => Order::Number(client.requests_per_sec),
             9 => Order::Text(client.principal.clone().unwrap_or_default()),
-            _ => Order::Text(name(client).to_owned()),
+            _ => Order::Text(client.name().to_owned()),
         }
     }
 
@@ -128,11 +123,11 @@ impl Rows for Clients {
             7 => known(client.batch_bytes.map(|bytes| Unit::Bytes.render(bytes as f64))),
             8 => ink(lines::number(client.requests_per_sec)),
             9 => known(client.principal.as_ref()),
-            _ => ink(name(client)),
+            _ => ink(client.name()),
         }
     }
 
     fn command(&self, data: Data<'_>, index: usize) -> Option<String> {
-        Some(CommandLine::new("chronikctl why client").operand(name(data.clients.get(index)?)).to_string())
+        Some(CommandLine::new("chronikctl why client").operand(data.clients.get(index)?.name()).to_string())
     }
 }

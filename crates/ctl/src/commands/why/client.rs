@@ -34,7 +34,7 @@ pub(super) async fn run(call: &Call<'_>, name: &str, since: Option<i64>) -> Resu
         let command = |words: &str| call.command(words);
         call.target.suggestions.text(&render(&list.clone().by_application(), name, &command, width))
     };
-    let names = || list.clients.iter().map(|it| vitals::name(it).to_owned()).collect();
+    let names = || list.clients.iter().map(|it| it.name().to_owned()).collect();
     call.report("ClientList", &list, table, names)
 }
 
@@ -46,7 +46,7 @@ fn render(list: &ClientActivity, name: &str, command: &dyn Fn(&str) -> String, w
         hanging(
             &mut out,
             "",
-            &format!("Client {} ({principal}), in {}:", vitals::name(client), period(list)),
+            &format!("Client {} ({principal}), in {}:", client.name(), period(list)),
             width,
         );
         for (label, text) in application.and_then(client_ids).into_iter().chain(signs(client)) {
