@@ -1,7 +1,5 @@
 //! A mistake in the configuration, reported so that it can be corrected at once.
 
-use std::fmt;
-
 use super::layer::Origin;
 
 /// What sort of mistake it is.
@@ -25,6 +23,7 @@ pub enum ConfigErrorKind {
 
 /// One mistake in the configuration: where, what, and what to do.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{origin}: {problem}; {remedy}")]
 pub struct ConfigError {
     /// What sort of mistake it is.
     pub kind: ConfigErrorKind,
@@ -50,11 +49,5 @@ impl ConfigError {
     /// usage.
     pub fn exit_code(&self) -> u8 {
         2
-    }
-}
-
-impl fmt::Display for ConfigError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}; {}", self.origin, self.problem, self.remedy)
     }
 }

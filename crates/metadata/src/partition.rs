@@ -332,28 +332,16 @@ impl Serialize for Partition {
 
 impl From<DeserializeView> for Partition {
     fn from(read: DeserializeView) -> Self {
-        let DeserializeView {
-            group,
-            replicas,
-            founders,
-            read_replicas,
-            moving,
-            pinned,
-            pinned_at_creation,
-            recovery,
-            restoring,
-        } = read;
-        let founders = if founders.is_empty() { replicas.clone() } else { founders };
         Self {
-            group,
-            replicas,
-            founders,
-            read_replicas,
-            moving,
-            pinned,
-            pinned_at_creation,
-            recovery,
-            restoring,
+            group: read.group,
+            founders: if read.founders.is_empty() { read.replicas.clone() } else { read.founders },
+            replicas: read.replicas,
+            read_replicas: read.read_replicas,
+            moving: read.moving,
+            pinned: read.pinned,
+            pinned_at_creation: read.pinned_at_creation,
+            recovery: read.recovery,
+            restoring: read.restoring,
         }
     }
 }

@@ -83,7 +83,7 @@ fn forge_file(
         }
         let Forged { frame, kind, count, group, term, leader, index, base, body, .. } = forged;
         let (body, len) = (Body::One(body.clone()), body.len() as u32);
-        let frame = FrameType::from_u8(frame).unwrap_or(FrameType::Entry);
+        let frame = FrameType::from_repr(frame).unwrap_or(FrameType::Entry);
         let body_crc = body_crc(&body);
         let header =
             Header { body_crc, len, kind, count, term, leader, index, base, ..Header::new(frame, group) };

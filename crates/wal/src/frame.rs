@@ -84,11 +84,6 @@ pub enum FrameType {
 }
 
 impl FrameType {
-    /// The type that `byte` stands for.
-    pub fn from_u8(byte: u8) -> Option<Self> {
-        Self::from_repr(byte)
-    }
-
     /// Whether the frame changes one group.
     pub fn is_log(self) -> bool {
         (self as u8) < Self::CheckpointHead as u8
@@ -197,7 +192,7 @@ impl Header {
     /// The header that `bytes` hold, or `None` if they are not a header written at `offset` of a
     /// file with `seed`.
     pub fn decode(bytes: &[u8; HEADER_LEN], seed: u32, offset: u64) -> Option<Self> {
-        let frame = FrameType::from_u8(bytes[12])?;
+        let frame = FrameType::from_repr(bytes[12])?;
         if bytes[14..16] != [0, 0] || u32_at(bytes, 0) != header_crc(bytes, seed, offset) {
             return None;
         }

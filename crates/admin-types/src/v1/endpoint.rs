@@ -75,7 +75,8 @@ pub struct EventStream<T>(PhantomData<T>);
 pub struct Document;
 
 /// The method of an [`Endpoint`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum HttpMethod {
     /// `GET`
     Get,
@@ -91,14 +92,8 @@ pub enum HttpMethod {
 
 impl HttpMethod {
     /// Its name in lower case, as the `OpenAPI` document has it.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Get => "get",
-            Self::Post => "post",
-            Self::Put => "put",
-            Self::Patch => "patch",
-            Self::Delete => "delete",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

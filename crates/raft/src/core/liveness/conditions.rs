@@ -7,7 +7,6 @@
 //! Must never: do I/O or read a clock, or count on a node that has not reported its condition.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
 use chronik_wal::{VolumeHealth, WalFault};
@@ -18,15 +17,19 @@ use crate::wire::Performance;
 const STALL_FACTOR: u32 = 3;
 
 /// A fault of a node that is alive.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::Display)]
 pub enum Impairment {
     /// A flush has taken longer than the progress timeout, and no quicker one has followed.
+    #[strum(to_string = "the disk is stalled")]
     DiskStalled,
     /// All recent flushes took many times as long as those of the other nodes.
+    #[strum(to_string = "the disk is much slower than those of the other nodes")]
     DiskSlow,
     /// A thread that serves clients or groups runs no tasks.
+    #[strum(to_string = "a thread is blocked")]
     ThreadBlocked,
     /// The segment volume cannot be read. The node still stores new entries.
+    #[strum(to_string = "the segment volume cannot be read")]
     SegmentsUnreadable,
 }
 
@@ -34,17 +37,6 @@ impl Impairment {
     /// Whether the node cannot store entries at all.
     pub fn is_stall(self) -> bool {
         matches!(self, Self::DiskStalled | Self::ThreadBlocked)
-    }
-}
-
-impl fmt::Display for Impairment {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::DiskStalled => "the disk is stalled",
-            Self::DiskSlow => "the disk is much slower than those of the other nodes",
-            Self::ThreadBlocked => "a thread is blocked",
-            Self::SegmentsUnreadable => "the segment volume cannot be read",
-        })
     }
 }
 
