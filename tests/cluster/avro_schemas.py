@@ -25,7 +25,9 @@ class Generator:
         rng.shuffle(self.unused)
         self.declared: list[tuple[str, str]] = []
         self.forward: list[tuple[str, str]] = []  # used, but not defined yet
+        self.enclosing: list[tuple[str, str]] = []  # the records whose definition has not ended
         self.repeatable: list[dict[str, Any]] = []  # the definitions that mean the same in every namespace
+        self.unresolved = 0  # counts the uses of types before the end of their definition
 
     def sources(self) -> list[str]:
         """Returns the texts of the references, and then that of the schema."""
@@ -53,10 +55,22 @@ class Generator:
 
     def record(self, name: tuple[str, str], enclosing: str, depth: int) -> dict[str, Any]:
         record = self.named(self.rng.choice(["record", "record", "error"]), name, enclosing)
-        extras: list[dict[str, Any]] = [{}, {}, {"default": None}, {"default": "x"}, {"logicalType": "date"}, {"doc": "// /*"}]
+        extras: list[dict[str, Any]] = [
+            {},
+            {},
+            {"default": None},
+            {"default": 1.7976931348623157e308},
+            {"logicalType": "date"},
+            {"doc": "// /*"},
+        ]
         count = self.rng.randint(0 if depth else 3, 5)
+        self.enclosing.append(name)
+        unresolved = self.unresolved
         fields = [{"name": f"f{n}", "type": self.type(name[0], depth + 1), **self.rng.choice(extras)} for n in range(count)]
-        return self.remember(record | {"fields": fields})
+        self.enclosing.pop()
+        record["fields"] = fields
+        # Java takes the copy of a record with such a use for a different one.
+        return self.remember(record) if depth and unresolved == self.unresolved else record
 
     def remember(self, definition: dict[str, Any]) -> dict[str, Any]:
         if definition.get("namespace") is not None:
@@ -64,7 +78,13 @@ class Generator:
         return definition
 
     def reference(self, name: tuple[str, str], namespace: str) -> str:
-        return name[1] if name[0] == namespace and self.rng.random() < 0.7 else full_name(*name)
+        # The versions of Java disagree on the short name of an enclosing record, if a type without a namespace has it too.
+        is_ambiguous = (namespace, name[1]) in self.enclosing and ("", name[1]) in self.declared
+        is_unresolved = name in self.enclosing or name in self.forward
+        if not name[0] and namespace and (is_ambiguous or is_unresolved):
+            return "int"
+        self.unresolved += is_unresolved
+        return name[1] if name[0] == namespace and not is_ambiguous and self.rng.random() < 0.7 else full_name(*name)
 
     def type(self, namespace: str, depth: int) -> Any:
         rng = self.rng

@@ -50,6 +50,8 @@ class Handler(BaseHTTPRequestHandler):
                 self.respond(self.server.find(id=number))
             case ["schemas", "guids", guid]:
                 self.respond(self.server.find(guid=guid))
+            case ["subjects", subject, "versions"]:
+                self.respond([one["version"] for one in self.server.schemas if one["subject"] == subject])
             case ["subjects", subject, "versions", version]:
                 self.respond(self.server.find(subject=subject, version=version))
             case _:
@@ -62,8 +64,8 @@ class Handler(BaseHTTPRequestHandler):
     def segments(self) -> list[str]:
         return [urllib.parse.unquote(part) for part in urllib.parse.urlsplit(self.path).path.split("/")[1:]]
 
-    def respond(self, schema: dict[str, Any] | None) -> None:
-        status, body = (200, schema) if schema else (404, {"error_code": 40403, "message": "Schema not found"})
+    def respond(self, found: dict[str, Any] | list[int] | None) -> None:
+        status, body = (200, found) if found else (404, {"error_code": 40403, "message": "Schema not found"})
         if self.headers["Authorization"] != "Basic " + base64.b64encode(f"{USER}:{PASSWORD}".encode()).decode():
             status, body = 401, {"error_code": 401, "message": "Unauthorized"}
         self.send_response(status)

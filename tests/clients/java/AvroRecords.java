@@ -36,7 +36,7 @@ public class AvroRecords {
             Object result;
             try {
                 result = Map.of("records", records(parse(json.readValue(line, String[].class)), Integer.parseInt(arguments[1])));
-            } catch (AvroRuntimeException error) {
+            } catch (AvroRuntimeException | NullPointerException error) {
                 result = Map.of("error", error.toString());
             }
             System.out.write(json.writeValueAsBytes(result));

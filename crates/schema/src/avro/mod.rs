@@ -1,8 +1,9 @@
 //! Avro, read with the writer's schema: `parse` compiles the sources into the model of `types`, and `read` writes a payload
 //! as JSON.
 //!
-//! Java's Avro is the specification. The crate `apache-avro` does not fit: it rejects forward references, repeated definitions,
-//! references to types without a namespace, and strings that are not UTF-8, all of which Java writes or reads.
+//! Java's Avro is the specification. The crate `apache-avro` (0.23) does not fit. It rejects strings and map keys that are not
+//! UTF-8, forward references, repeated definitions, and references from a namespace to a type without one. Java reads all of these.
+//! Avoiding that would take a rewrite of each schema, with a resolver of names like the one in `parse`, and still fail for map keys.
 
 mod parse;
 mod read;

@@ -1,11 +1,12 @@
-//! Compiles the JSON of Avro schemas, and resolves their names as Java does.
+//! Compiles the JSON of Avro schemas, and resolves their names as Java's Avro 1.12 does.
 //!
 //! Names, defaults and unions are not validated: older and other clients have registered invalid ones, and reading does not
 //! depend on them. A logical type that is unknown or invalid is ignored, as the specification demands.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use super::Avro;
@@ -15,49 +16,56 @@ use crate::schema::{Source, check_name};
 
 /// The most types, fields and symbols in a schema and its references.
 const MAX_NODES: usize = 400_000;
-/// The estimated memory of a compiled type, field or symbol, in bytes.
+/// The most full names. Each has a copy of its namespace.
+const MAX_NAMED_TYPES: usize = 50_000;
+/// The estimated memory of a compiled type, field or symbol without its name, in bytes.
 const NODE_BYTES: usize = 128;
 
 /// A full name that has been used or defined.
-struct Slot<'s> {
-    name: String,
-    /// The source that has defined it first; until then, the one that has used it first.
-    source: &'s Source,
-    /// Set when a definition begins, so that a record can contain itself.
+struct Slot {
+    name: Arc<str>,
+    /// The description of the source that has used it first, and therefore defines it.
+    source: Arc<str>,
+    /// Whether a definition has begun.
     is_declared: bool,
     definition: Option<Named>,
+    /// An enclosing record without a namespace, which has the same short name. Java 1.11 takes it if this type stays undefined.
+    fallback: Option<usize>,
 }
 
-struct Parser<'s> {
-    /// The source that is being parsed.
-    source: &'s Source,
-    slots: Vec<Slot<'s>>,
-    indexes: HashMap<String, usize>,
+#[derive(Default)]
+struct Parser {
+    /// The description of the source that is being parsed.
+    source: Arc<str>,
+    slots: Vec<Slot>,
+    indexes: HashMap<Arc<str>, usize>,
     nodes: usize,
 }
 
-/// Compiles the last source. All sources share their named types.
+/// Compiles the last source. Each source can use the named types of all earlier ones.
 pub(super) fn compile(sources: &[Source]) -> Result<Avro> {
-    let source = sources.first().context("it is empty")?;
-    let mut parser = Parser { source, slots: Vec::new(), indexes: HashMap::new(), nodes: 0 };
-    let mut root = Type::Null;
+    let (mut parser, mut root, mut bytes) = (Parser::default(), Type::Null, 0);
     for source in sources {
-        parser.source = source;
+        parser.source = source.description().into();
+        bytes += parser.source.len() + source.text.len();
         root = parser.document(&source.text).map_err(|error| source.error(error))?;
     }
-    let definition = |Slot { name, source, definition, .. }| {
-        definition.ok_or_else(|| {
-            source
-                .error(anyhow!("the type {name} is not defined; register the schema with a reference to it"))
-        })
-    };
-    let named = parser.slots.into_iter().map(definition).collect::<Result<_>>()?;
-    Ok(Avro { root, named, bytes: parser.nodes * NODE_BYTES })
+    bytes += parser.nodes * NODE_BYTES + parser.slots.iter().map(|slot| slot.name.len()).sum::<usize>();
+    let named = parser.slots.into_iter().map(|slot| slot.definition).collect::<Option<_>>();
+    Ok(Avro { root, named: named.context("a type is not defined")?, bytes })
 }
 
-impl Parser<'_> {
+impl Parser {
     fn document(&mut self, text: &str) -> Result<Type> {
-        self.parse(&serde_json::from_slice(&without_comments(text))?, "")
+        let first = self.slots.len();
+        let root = self.parse(&serde_json::from_slice(&without_comments(text))?, "")?;
+        for Slot { name, definition, fallback, .. } in &mut self.slots[first..] {
+            *definition = definition.take().or(fallback.map(Named::Alias));
+            if definition.is_none() {
+                bail!("the type {name} is not defined; register the schema with a reference to it");
+            }
+        }
+        Ok(root)
     }
 
     /// `serde_json` has limited the recursion. The empty namespace stands for none.
@@ -95,13 +103,25 @@ impl Parser<'_> {
             "double" => Type::Double,
             "string" => Type::String,
             "bytes" => Type::Bytes(binary(attributes, None)),
-            _ => {
-                // A type without a namespace has no other spelling inside a namespace. A name that is not declared yet is a
-                // forward reference.
-                let full = full_name(name, namespace)?;
-                let declared =
-                    |name: &str| self.indexes.get(name).copied().filter(|at| self.slots[*at].is_declared);
-                Type::Named(declared(&full).or_else(|| declared(name)).unwrap_or_else(|| self.slot(&full)))
+            _ => self.reference(name, namespace)?,
+        })
+    }
+
+    /// A type without a namespace has no other spelling inside a namespace. An unknown name is a forward reference.
+    fn reference(&mut self, name: &str, namespace: &str) -> Result<Type> {
+        let full = full_name(name, namespace)?;
+        let declared = |name: &str| self.indexes.get(name).copied().filter(|at| self.slots[*at].is_declared);
+        let has_ended = |index: usize| self.slots[index].definition.is_some();
+        Ok(match (declared(&full), declared(name)) {
+            (Some(enclosing), Some(bare)) if !has_ended(enclosing) && has_ended(bare) => {
+                Type::Ambiguous(Arc::clone(&self.slots[enclosing].name))
+            }
+            (Some(index), _) => Type::Named(index),
+            (None, Some(bare)) if has_ended(bare) => Type::Named(bare),
+            (None, enclosing) => {
+                let index = self.slot(&full)?;
+                self.slots[index].fallback = self.slots[index].fallback.or(enclosing);
+                Type::Named(index)
             }
         })
     }
@@ -109,7 +129,7 @@ impl Parser<'_> {
     fn define(&mut self, kind: &str, schema: &Value, enclosing: &str) -> Result<Type> {
         let name = schema["name"].as_str().with_context(|| format!("a type \"{kind}\" has no name"))?;
         let name = full_name(name, schema["namespace"].as_str().unwrap_or(enclosing))?;
-        let index = self.slot(&name);
+        let index = self.slot(&name)?;
         self.slots[index].is_declared = true;
         let list = |attribute: &str| {
             schema[attribute]
@@ -130,14 +150,12 @@ impl Parser<'_> {
         };
         let slot = &mut self.slots[index];
         match &slot.definition {
-            None => (slot.definition, slot.source) = (Some(definition), self.source),
-            Some(Named::Conflict(_)) => {}
+            None => slot.definition = Some(definition),
+            Some(Named::Conflict { .. }) => {}
             Some(earlier) if *earlier == definition => {}
             Some(_) => {
-                let (first, second) = (slot.source.description(), self.source.description());
-                let places = if first == second { first } else { format!("{first} and in {second}") };
-                slot.definition =
-                    Some(Named::Conflict(format!("its type {name} has different definitions in {places}")));
+                let sources = [&slot.source, &self.source].map(Arc::clone);
+                slot.definition = Some(Named::Conflict { name: Arc::clone(&slot.name), sources });
             }
         }
         Ok(Type::Named(index))
@@ -165,12 +183,23 @@ impl Parser<'_> {
         check_name(name).map(|()| name)
     }
 
-    fn slot(&mut self, name: &str) -> usize {
-        *self.indexes.entry(name.to_owned()).or_insert_with(|| {
-            let name = name.to_owned();
-            self.slots.push(Slot { name, source: self.source, is_declared: false, definition: None });
-            self.slots.len() - 1
-        })
+    fn slot(&mut self, name: &str) -> Result<usize> {
+        if let Some(index) = self.indexes.get(name) {
+            return Ok(*index);
+        }
+        let (index, name) = (self.slots.len(), Arc::<str>::from(name));
+        if index == MAX_NAMED_TYPES {
+            bail!("it has more than {MAX_NAMED_TYPES} named types");
+        }
+        self.indexes.insert(Arc::clone(&name), index);
+        self.slots.push(Slot {
+            name,
+            source: Arc::clone(&self.source),
+            is_declared: false,
+            definition: None,
+            fallback: None,
+        });
+        Ok(index)
     }
 
     fn count(&mut self) -> Result<()> {

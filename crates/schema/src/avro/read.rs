@@ -1,6 +1,7 @@
 //! Reads Avro's binary encoding, and writes JSON. A union is written as its value, without the name of the branch.
 //!
-//! Every value adds to the JSON, whose limits therefore also bound the time and the recursion.
+//! Every value adds to the JSON, whose limits therefore also bound the time and the recursion. Only unions within unions add
+//! nothing; each takes a byte of the payload, and the depth of a schema's text limits their nesting.
 
 use anyhow::{Context, Result, bail};
 use num_bigint::BigInt;
@@ -64,8 +65,17 @@ impl<'a> Reader<'a> {
                     json.symbol(nth(symbols, index).context("an enum has no such symbol")?, index)
                 }
                 Named::Fixed(size, meaning) => binary(self.take(*size)?, *meaning, json),
-                Named::Conflict(explanation) => bail!("{explanation}"),
+                Named::Alias(other) => self.value(&Type::Named(*other), json),
+                Named::Conflict { name, sources: [first, second] } if first == second => {
+                    bail!("its type {name} has different definitions in {first}")
+                }
+                Named::Conflict { name, sources: [first, second] } => {
+                    bail!("its type {name} has different definitions in {first} and in {second}")
+                }
             },
+            Type::Ambiguous(name) => {
+                bail!("a name within {name} can mean that record or a type without a namespace")
+            }
         }
     }
 

@@ -1,6 +1,8 @@
 //! The model of an Avro schema. It has only what determines a payload's meaning, so two definitions that differ in their
 //! documentation, defaults or aliases are equal.
 
+use std::sync::Arc;
+
 /// A type where it is used.
 #[derive(PartialEq, Eq)]
 pub(super) enum Type {
@@ -17,6 +19,9 @@ pub(super) enum Type {
     Union(Vec<Self>),
     /// A record, an enum or a fixed type, by its index.
     Named(usize),
+    /// The short name of this enclosing record, which a type without a namespace has too. Java 1.12 takes that type, and
+    /// other writers take the record.
+    Ambiguous(Arc<str>),
 }
 
 /// The logical type of a number, with its unit in nanoseconds.
@@ -46,7 +51,12 @@ pub(super) enum Named {
     Enum(Vec<String>),
     /// Its size in bytes.
     Fixed(usize, Binary),
-    /// The sources define it in different ways, as this text explains. Clients disagree on which definition applies, so the
+    /// Another name for the type with this index, which is no alias.
+    Alias(usize),
+    /// The sources with these descriptions define it in different ways. Clients disagree on which definition applies, so the
     /// writer's is unknown.
-    Conflict(String),
+    Conflict {
+        name: Arc<str>,
+        sources: [Arc<str>; 2],
+    },
 }

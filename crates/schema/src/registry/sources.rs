@@ -116,9 +116,7 @@ impl Registry {
         }
         match self.get_optional::<Vec<String>>(&["contexts"], &[]).await {
             Ok(all) if all.iter().flatten().all(|name| context_name(name).is_empty()) => Ok(()),
-            _ => bail!(RegistryFailure(format!(
-                "the context of its references is unknown: {cause}; add /contexts/.NAME to the registry's URL"
-            ))),
+            _ => Err(unknown_context(&cause.to_string())),
         }
     }
 
@@ -142,9 +140,9 @@ impl Registry {
             let has_same_texts =
                 |all: &Vec<Source>| all.iter().map(|it| &it.text).eq(next.iter().map(|it| &it.text));
             if !sources.as_ref().is_none_or(has_same_texts) {
-                bail!(
-                    "several contexts have schema {guid} with different references; add /contexts/.NAME to the registry's URL"
-                );
+                return Err(unknown_context(&format!(
+                    "several contexts have schema {guid} with different references"
+                )));
             }
             sources = Some(next);
         }
@@ -163,24 +161,22 @@ impl Registry {
             ids = vec![ids.swap_remove(index)];
         }
         if ids.len() > MAX_CONTEXTS {
-            bail!(
-                "more than {MAX_CONTEXTS} contexts have the schema; add /contexts/.NAME to the registry's URL"
-            );
+            return Err(unknown_context(&format!("more than {MAX_CONTEXTS} contexts have the schema")));
         }
-        let mut probable = Vec::new();
+        let (mut probable, mut is_found) = (Vec::new(), false);
         for id in ids.iter().filter(|_| ids.len() > 1) {
             // The id alone would select the default context, and with a subject any context that has both.
             let context = prefix(id);
             let subjects =
                 self.subjects_of(&id.id.to_string(), Some(&*context).filter(|it| !it.is_empty())).await;
+            let has_subject = subjects.ok().map(|all| all.iter().any(|it| split_context(it).1 == subject));
+            is_found |= has_subject == Some(true);
             // A context whose subjects are unknown stays a candidate.
-            if subjects.is_err()
-                || subjects.is_ok_and(|all| all.iter().any(|it| split_context(it).1 == subject))
-            {
+            if has_subject != Some(false) {
                 probable.push(context);
             }
         }
-        Ok(if probable.is_empty() { ids.iter().map(prefix).collect() } else { probable })
+        Ok(if is_found { probable } else { ids.iter().map(prefix).collect() })
     }
 
     /// Follows the references of a schema in the context with this prefix.
@@ -248,6 +244,12 @@ impl Registry {
             Err(error) => Err(RegistryFailure(format!("{}, but {error}", described())).into()),
         }
     }
+}
+
+/// The record may well be valid, so this counts as a failure of the registry.
+fn unknown_context(cause: &str) -> anyhow::Error {
+    let remedy = "add /contexts/.NAME to the registry's URL";
+    RegistryFailure(format!("the context of its references is unknown: {cause}; {remedy}")).into()
 }
 
 /// Splits a subject into the prefix of its context, which may be empty, and its name.

@@ -94,6 +94,38 @@ async fn names_are_resolved_as_in_java() {
 }
 
 #[tokio::test]
+async fn a_name_within_its_own_record_is_decoded_unless_writers_disagree_on_it() {
+    let inner = named("shop.Inner", "next", json!(["null", "Node"]));
+    let around = Mock::avro(named("Node", "inner", inner));
+    assert_eq!(around.decode(1, &[2, 0]).await, r#"{"inner":{"next":{"inner":{"next":null}}}}"#);
+
+    let twins =
+        Mock::avro(record("R", &[record("Node", &[]), named("shop.Node", "next", json!(["null", "Node"]))]));
+    assert_eq!(twins.decode(1, &[0]).await, r#"{"f0":{},"f1":{"next":null}}"#);
+    twins.rejects(&[2, 0], "a name within shop.Node can mean").await;
+    Mock::avro(named("Node", "other", json!("shop.Node"))).rejects(&[], "shop.Node is not defined").await;
+}
+
+#[tokio::test]
+async fn names_are_not_copied_without_limit() {
+    let fixed = |n, size| json!({"type": "fixed", "name": format!("F{n}"), "size": size});
+    let union = |count| (0..count).map(|n| fixed(n, 0)).collect::<Value>();
+    assert_eq!(Mock::avro(union(50_000)).decode(1, &[0]).await, r#""""#);
+    Mock::avro(union(50_001)).rejects(&[0], "more than 50000 named types").await;
+
+    // A copy of the reference's name for each conflict would take 20 GB.
+    let conflicts = (0..20_000).flat_map(|n| [fixed(n, 0), fixed(n, 1)]).collect();
+    let root = Entry::new("t-value", json!("int")).refer(&"n".repeat(1 << 20), "conflicts", 1);
+    assert_eq!(registry([root, Entry::new("conflicts", conflicts)]).decode(1, &[2]).await, "1");
+}
+
+#[tokio::test]
+async fn unions_within_unions_do_not_overflow_the_stack() {
+    let unions = (0..120).fold(json!("R"), |inner, _| json!([inner]));
+    Mock::avro(record("R", &[unions])).rejects(&vec![0; 100_000], "levels deep").await;
+}
+
+#[tokio::test]
 async fn invalid_text_hides_neither_fields_nor_entries() {
     let mock = Mock::avro(record("R", &[json!("string"), json!({"type": "map", "values": "int"})]));
     assert_eq!(

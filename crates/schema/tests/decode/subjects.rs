@@ -206,7 +206,7 @@ fn header(name: &'static str, value: Vec<u8>) -> RecordHeader {
 }
 
 /// A registry in which these contexts have a GUID. In each, the referenced price has another field, except in `.copy`.
-/// Only `.eu` has the subject `t-value`.
+/// Only `.eu` has the subject `t-value`, and the subjects of `.secret` cannot be read.
 fn contexts(names: &'static [&str], ids_status: u16) -> Mock {
     Mock::new(move |path| {
         let refer = |name: &str| json!([{"name": name, "subject": name.to_lowercase(), "version": 1}]);
@@ -223,6 +223,7 @@ fn contexts(names: &'static [&str], ids_status: u16) -> Mock {
                 json!({"schema": "\"Line\"", "references": refer("Line")})
             }
             "/schemas/ids/7/versions" if query.contains(".eu") => json!([{"subject": ":.eu:t-value"}]),
+            "/schemas/ids/7/versions" if query.contains(".secret") => return (403, String::new()),
             "/schemas/ids/7/versions" => json!([{"subject": "other-value"}]),
             path if path.contains("line/") => {
                 json!({"schema": record("Line", &[json!("Price")]).to_string(), "references": refer("Price")})
@@ -246,12 +247,16 @@ async fn a_guid_takes_the_references_of_its_context() {
         (&[".eu"], 200, "/contexts/.us", "euro"),
         (&[".", ".copy"], 200, "", "default"),
         (&[".", ".us"], 200, "", "several contexts have"),
+        (&[".us", ".secret"], 200, "", "several contexts have"),
+        (&[".eu", ".secret"], 200, "", "several contexts have"),
         (&[".eu"], 403, "", "the context of its references is unknown"),
     ] {
         let config = contexts(names, ids_status).config;
         let decoder =
             Decoder::new(Some(RegistryConfig { urls: config.urls + suffix, ..config }), None).unwrap();
-        let shown = shown(decoder.decode("t", Field::Value, &[2], &guid).await);
+        let decoding = decoder.decode("t", Field::Value, &[2], &guid).await;
+        assert!(!matches!(&decoding, Some(Err(undecoded)) if !undecoded.is_registry_failure));
+        let shown = shown(decoding);
         assert!(shown.contains(expected), "{names:?}, {suffix}: {shown}");
     }
 }
