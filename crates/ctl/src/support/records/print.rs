@@ -235,10 +235,10 @@ impl Printer {
                     out.extend(format!(" {DECODED}{}{warning})", found.schema_label()).as_bytes());
                 }
                 Some(Part::Undecoded(failure)) => {
-                    out.extend(format!(" (not decoded: {})", failure.error).as_bytes())
+                    out.extend(format!(" (not decoded: {})", failure.error).as_bytes());
                 }
                 None if self.format == Format::Text && part.as_deref().is_some_and(looks_decoded) => {
-                    out.extend(b" (plain text)")
+                    out.extend(b" (plain text)");
                 }
                 None => {}
             }
