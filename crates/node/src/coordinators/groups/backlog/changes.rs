@@ -50,7 +50,7 @@ pub struct RecordCount {
 impl std::ops::AddAssign for RecordCount {
     fn add_assign(&mut self, other: Self) {
         self.records = self.records.saturating_add(other.records);
-        self.is_upper_bound |= other.is_upper_bound;
+        self.is_upper_bound = self.is_upper_bound || other.is_upper_bound;
     }
 }
 
