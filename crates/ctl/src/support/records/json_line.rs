@@ -119,7 +119,7 @@ fn explain(line: &[u8], error: &serde_json::Error) -> Error {
 
 /// Explains a field that is missing or repeated.
 fn explain_members(line: &[u8], error: &serde_json::Error) -> Error {
-    match serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(line) {
+    match serde_json::from_slice::<BTreeMap<String, &RawValue>>(line) {
         Ok(fields) if !fields.contains_key("value") && fields.contains_key("value_decoded") => {
             anyhow!(
                 "it has no field value, and this command cannot encode value_decoded; put the bytes into value"
