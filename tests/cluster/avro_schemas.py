@@ -46,7 +46,7 @@ class Generator:
 
     def named(self, kind: str, name: tuple[str, str], enclosing: str) -> dict[str, Any]:
         self.declared.append(name)
-        spellings = [{"name": name[1], "namespace": name[0]}]
+        spellings: list[dict[str, Any]] = [{"name": name[1], "namespace": name[0]}]
         if name[0]:
             spellings.append({"name": full_name(*name), "namespace": "ignored"})
         if name[0] == enclosing:
