@@ -260,7 +260,7 @@ mod tests {
     #[test]
     fn candidates_place_only_the_keys_on_which_they_agree() {
         let agree = |number: &i32| Murmur2.partition(&key(*number), 6) == Crc32.partition(&key(*number), 6);
-        let (same, other) = ((0..).find(agree).unwrap(), (0..).find(|it| !agree(it)).unwrap());
+        let (same, other) = ((0..100).find(agree).unwrap(), (0..100).find(|it| !agree(it)).unwrap());
         let found = sample(&[(Crc32, 6, same..same + 1)]).recognise(6);
         assert!(found.candidates.starts_with(&[Murmur2, Crc32]), "{found:?}");
         assert_eq!(found.partition(&key(same), 6), Some(Crc32.partition(&key(same), 6)));
@@ -315,6 +315,30 @@ mod tests {
     }
 
     #[test]
+    fn a_key_is_placed_rightly_or_not_at_all_and_its_earlier_partition_is_known() {
+        let growths = (2..14).flat_map(|now| (1..=now).map(move |earlier| (earlier, now)));
+        for ((earlier, now), &partitioner) in
+            growths.flat_map(|it| Partitioner::VARIANTS.iter().map(move |used| (it, used)))
+        {
+            for (old, all) in [(30, 30), (30, 60), (30, 400), (370, 400)] {
+                let found =
+                    sample(&[(partitioner, earlier, 0..old), (partitioner, now, old..all)]).recognise(now);
+                let case = format!("{partitioner} {earlier} {now} {old} {all}: {found:?}");
+                assert!(found.candidates.contains(&partitioner) || (earlier, old) == (1, all), "{case}");
+                let found = Partitioning { candidates: vec![partitioner], ..found };
+                assert!(
+                    (0..old).map(key).all(|key| found.explains(
+                        &key,
+                        partitioner.partition(&key, earlier),
+                        now
+                    )),
+                    "{case}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn keys_from_the_time_of_one_partition_identify_no_partitioner() {
         let found = sample(&[(Crc32, 1, 0..60)]).recognise(6);
         assert_eq!((found.partition(b"k", 6), &found.candidates[..]), (None, &[][..]));
@@ -329,7 +353,8 @@ mod tests {
         );
         for (keys, is_stray) in [(49, true), (48, false)] {
             let mut sample = sample(&[(Crc32, 6, 0..keys)]);
-            let by_hand = (100..).map(key).find(|key| Murmur2.partition(key, 6) != Crc32.partition(key, 6));
+            let by_hand =
+                (100..200).map(key).find(|key| Murmur2.partition(key, 6) != Crc32.partition(key, 6));
             sample.add(by_hand.as_ref().unwrap(), Murmur2.partition(by_hand.as_ref().unwrap(), 6));
             assert_eq!(sample.recognise(6).candidates == [Crc32], is_stray, "{keys}");
         }
