@@ -27,7 +27,7 @@ class Generator:
         self.forward: list[tuple[str, str]] = []  # used, but not defined yet
         self.enclosing: list[tuple[str, str]] = []  # the records whose definition has not ended
         self.repeatable: list[dict[str, Any]] = []  # the definitions that mean the same in every namespace
-        self.unresolved = 0  # counts the uses of types before the end of their definition
+        self.unstable = 0  # counts the uses of a name that Java may resolve differently in a later copy
 
     def sources(self) -> list[str]:
         """Returns the texts of the references, and then that of the schema."""
@@ -65,12 +65,11 @@ class Generator:
         ]
         count = self.rng.randint(0 if depth else 3, 5)
         self.enclosing.append(name)
-        unresolved = self.unresolved
+        unstable = self.unstable
         fields = [{"name": f"f{n}", "type": self.type(name[0], depth + 1), **self.rng.choice(extras)} for n in range(count)]
         self.enclosing.pop()
         record["fields"] = fields
-        # Java takes the copy of a record with such a use for a different one.
-        return self.remember(record) if depth and unresolved == self.unresolved else record
+        return self.remember(record) if depth and unstable == self.unstable else record
 
     def remember(self, definition: dict[str, Any]) -> dict[str, Any]:
         if definition.get("namespace") is not None:
@@ -83,7 +82,7 @@ class Generator:
         is_unresolved = name in self.enclosing or name in self.forward
         if not name[0] and namespace and (is_ambiguous or is_unresolved):
             return "int"
-        self.unresolved += is_unresolved
+        self.unstable += is_unresolved or (not name[0] and bool(namespace))
         return name[1] if name[0] == namespace and not is_ambiguous and self.rng.random() < 0.7 else full_name(*name)
 
     def type(self, namespace: str, depth: int) -> Any:

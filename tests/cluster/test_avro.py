@@ -67,7 +67,7 @@ def prefix(registry, subject, schema):
     return b"\0" + registry.register(subject, {"schema": json.dumps(schema)})["id"].to_bytes(4)
 
 
-def record(name, **fields):
+def record(name, /, **fields):
     return {"type": "record", "name": name, "fields": [{"name": field, "type": kind} for field, kind in fields.items()]}
 
 

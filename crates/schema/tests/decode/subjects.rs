@@ -202,7 +202,7 @@ async fn keys_may_end_in_a_window_of_kafka_streams() {
 }
 
 fn header(name: &'static str, value: Vec<u8>) -> RecordHeader {
-    RecordHeader { key: name.into(), value: Some(value.into()) }
+    RecordHeader { key: name.into(), value: Some(value[..].into()) }
 }
 
 /// A registry in which these contexts have a GUID. In each, the referenced price has another field, except in `.copy`.
