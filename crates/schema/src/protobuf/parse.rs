@@ -21,7 +21,8 @@ pub(super) fn registered(name: &str, schema: &str) -> Result<FileDescriptorProto
 
 /// Parses `.proto` text. An error has the file's name, if there is one, and the line.
 pub(super) fn text(name: &str, text: &str) -> Result<FileDescriptorProto> {
-    let mut file = protox_parse::parse("schema", text).map_err(|error| {
+    let text = with_range_ends(text);
+    let mut file = protox_parse::parse("schema", &text).map_err(|error| {
         let place = error.span().and_then(|span| text.split_at_checked(span.start));
         let rest = place.map_or("", |(_, rest)| rest);
         // protox-parse 0.10 uses this text for an invalid import too. Remove this when it has one of its own.
@@ -40,6 +41,25 @@ pub(super) fn text(name: &str, text: &str) -> Result<FileDescriptorProto> {
     })?;
     move_map_entries_last(&mut file.message_type);
     Ok(file)
+}
+
+/// Turns `extensions 5 [` into `extensions 5 to 5 [`. `protox-parse` 0.10 accepts options only after the end of a range, and
+/// therefore rejects Google's `descriptor.proto`.
+fn with_range_ends(text: &str) -> String {
+    let mut result = String::with_capacity(text.len());
+    for part in text.split_inclusive('[') {
+        let head = part.strip_suffix('[').unwrap_or_default();
+        let before = head.trim_end().trim_end_matches(|letter: char| letter.is_ascii_digit());
+        let number = head[before.len()..].trim_end();
+        let follows_keyword =
+            before.ends_with(char::is_whitespace) && before.trim_end().ends_with("extensions");
+        if !number.is_empty() && (follows_keyword || before.trim_end().ends_with(',')) {
+            result.extend([head, " to ", number, "["]);
+        } else {
+            result.push_str(part);
+        }
+    }
+    result
 }
 
 /// Message indexes count the messages that the text declares, not those that the parser generates for maps.

@@ -184,6 +184,14 @@ async fn a_missing_import_that_could_have_a_nearer_type_is_an_error() {
 }
 
 #[tokio::test]
+async fn a_single_extension_number_can_have_options() {
+    let text = "syntax = 'proto2'; message M { optional int32 extensions = 1 [deprecated = true];
+        extensions 2 [verification = UNVERIFIED]; extensions 3,4[(a) = { b: [1, 2] }]; extensions 5 to 6 [(a) = {}]; }
+        extend M { optional int32 x = 2; optional int32 y = 4; }";
+    check(&[("m.proto", text)], &[8, 1, 16, 2, 32, 4], r#"{"extensions":1,"[x]":2,"[y]":4}"#).await;
+}
+
+#[tokio::test]
 async fn a_string_that_is_not_utf8_hides_no_other_field() {
     let text = "syntax = 'proto2'; message M { optional string s = 1; optional int32 n = 2; repeated M m = 3;
         map<string, string> e = 4; optional group G = 5 { optional string s = 1; } extensions 6; }
