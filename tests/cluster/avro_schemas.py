@@ -39,9 +39,11 @@ class Generator:
     def document(self) -> dict[str, Any]:
         name = self.unused.pop()
         record = self.record(name, "", 0)
+        self.enclosing.append(name)
         while self.forward:
             later = self.record(self.forward.pop(), name[0], 3)
             record["fields"].append({"name": f"later{len(record['fields'])}", "type": later})
+        self.enclosing.pop()
         return record
 
     def named(self, kind: str, name: tuple[str, str], enclosing: str) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 //! Writes one line of JSON, limited in size and depth. Fields keep their order, which `serde_json::Value` would not.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -8,6 +8,8 @@ use chronik_util::screen::visible;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+
+use crate::{Inconclusive, scalars};
 
 /// The longest output, in bytes. A few bytes of payload can repeat the schema's names millions of times.
 const MAX_BYTES: usize = 32 << 20;
@@ -114,19 +116,8 @@ impl Json {
                 start = end;
             }
             let values = json.text.split_off(first);
-            let mut uses = HashMap::new();
-            if ranges.keys().any(|key| str::from_utf8(key).is_err()) {
-                for key in ranges.keys() {
-                    *uses.entry(String::from_utf8_lossy(key)).or_insert(0) += 1;
-                }
-            }
             ranges.into_iter().try_for_each(|(key, range)| {
-                let mut name = String::from_utf8_lossy(key);
-                // Keys that differ only in invalid bytes must stay different.
-                if uses.get(&name).is_some_and(|count| *count > 1) {
-                    name = format!("{name} ({})", BASE64_STANDARD.encode(key)).into();
-                }
-                json.key(&name)?.append(values[range].trim_start_matches(','))
+                json.key(&scalars::map_key(key))?.append(values[range].trim_start_matches(','))
             })
         })
     }
@@ -176,14 +167,14 @@ impl Json {
     fn descend(&mut self) -> Outcome {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            bail!("it is nested more than {MAX_DEPTH} levels deep");
+            bail!(Inconclusive(format!("it is nested more than {MAX_DEPTH} levels deep")));
         }
         Ok(())
     }
 
     fn append(&mut self, token: &str) -> Outcome {
         if self.text.len() + self.replaced + token.len() > MAX_BYTES {
-            bail!("as JSON it is larger than {} MiB", MAX_BYTES >> 20);
+            bail!(Inconclusive(format!("as JSON it is larger than {} MiB", MAX_BYTES >> 20)));
         }
         if !self.text.is_empty() && !self.text.ends_with(['[', '{', ':']) {
             self.text.push(',');

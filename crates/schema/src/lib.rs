@@ -41,7 +41,7 @@ use crate::protobuf::local::LocalSchemas;
 pub use crate::protobuf::local::{MessageChoice, ProtoFiles};
 pub use crate::protobuf::prefix::Prefix;
 pub use crate::registry::{Credentials, RegistryConfig, check_url};
-use crate::registry::{Registered, Registry, RegistryFailure};
+use crate::registry::{Registered, Registry};
 pub use crate::schema::Format;
 use crate::schema::Schema;
 use crate::wire::Framed;
@@ -79,16 +79,21 @@ pub struct Undecoded {
     pub schema_id: Option<SchemaId>,
     /// The reason: one line, in which control characters are escaped.
     pub error: String,
-    /// Whether the registry has failed, has denied access or lacks evidence, so that the record may be valid.
+    /// Whether the cause lies with the registry or with a limit of the decoder, so that the record may be valid.
     #[serde(skip)]
-    pub is_registry_failure: bool,
+    pub may_be_valid: bool,
 }
 
 impl Undecoded {
     fn new(schema_id: Option<SchemaId>, error: &anyhow::Error) -> Self {
-        Self { schema_id, error: reason(error), is_registry_failure: error.is::<RegistryFailure>() }
+        Self { schema_id, error: reason(error), may_be_valid: error.is::<Inconclusive>() }
     }
 }
+
+/// An error that shows no fault of the record: see [`Undecoded::may_be_valid`].
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Inconclusive(String);
 
 /// The result for a key or value; `None` if no schema applies to it.
 pub type Decoding = Option<Result<Decoded, Undecoded>>;
@@ -276,7 +281,7 @@ impl Doubt<'_> {
                 Verdict::Framed => {}
                 Verdict::Plain => return None,
                 Verdict::Unknown(error) => {
-                    return Some(Err(Undecoded { schema_id: Some(id), error, is_registry_failure: true }));
+                    return Some(Err(Undecoded { schema_id: Some(id), error, may_be_valid: true }));
                 }
             }
         }

@@ -1,9 +1,13 @@
-//! Decimals and times as text, for both Avro and Protobuf.
+//! Decimals, times and the keys of maps as text, for both Avro and Protobuf.
+
+use std::fmt::Write;
 
 use anyhow::{Result, bail};
 use jiff::SignedDuration;
 use jiff::civil::{DateTime, date};
 use num_bigint::{BigInt, Sign};
+
+use crate::Inconclusive;
 
 /// The largest unscaled value, in bits. Printing one takes quadratic time.
 const MAX_DECIMAL_BITS: u64 = 8192;
@@ -17,7 +21,7 @@ pub(crate) const DAY: i128 = 86_400 * SECOND;
 
 pub(crate) fn decimal(unscaled: &BigInt, scale: i128) -> Result<String> {
     if unscaled.bits() > MAX_DECIMAL_BITS {
-        bail!("a decimal has more than {MAX_DECIMAL_BITS} bits");
+        bail!(Inconclusive(format!("a decimal has more than {MAX_DECIMAL_BITS} bits")));
     }
     Ok(match usize::try_from(scale) {
         Ok(0) => unscaled.to_string(),
@@ -42,4 +46,16 @@ pub(crate) fn datetime(nanoseconds: i128) -> Option<DateTime> {
 /// Returns a time in UTC as RFC 3339 text.
 pub(crate) fn timestamp(nanoseconds: i128) -> Option<String> {
     datetime(nanoseconds).map(|utc| format!("{utc}Z"))
+}
+
+/// Writes each invalid byte after its replacement character, so that different keys stay different entries.
+pub(crate) fn map_key(bytes: &[u8]) -> String {
+    let mut key = String::new();
+    for chunk in bytes.utf8_chunks() {
+        key.push_str(chunk.valid());
+        for byte in chunk.invalid() {
+            let _ = write!(key, "{}{byte:02X}", char::REPLACEMENT_CHARACTER);
+        }
+    }
+    key
 }

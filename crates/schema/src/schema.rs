@@ -4,6 +4,7 @@ use anyhow::{Result, anyhow, bail};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use crate::Inconclusive;
 use crate::avro::Avro;
 use crate::json::{Json, Outcome, Purpose};
 use crate::protobuf::Protobuf;
@@ -70,7 +71,7 @@ impl Schema {
             Format::Protobuf => Protobuf::compile(sources).map(Self::Protobuf),
             Format::Json => Ok(Self::Json),
         };
-        compiled.map_err(|error| anyhow!("the {format} schema cannot be used: {error}"))
+        compiled.map_err(|error| Inconclusive(format!("the {format} schema cannot be used: {error}")).into())
     }
 
     pub fn format(&self) -> Format {
@@ -93,14 +94,16 @@ impl Schema {
     /// A key that cannot be read as a whole may end in a window of Kafka Streams.
     pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<Box<RawValue>> {
         if framed.payload.len() > MAX_PAYLOAD {
-            bail!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20);
+            bail!(Inconclusive(format!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20)));
         }
         let mut json = Json::new(purpose);
         self.write(framed.clone(), &mut json).and_then(|()| json.finish()).or_else(|error| {
             let windows = Window::candidates(&framed.payload).filter(|_| field == Field::Key);
             let mut keys = windows.map(|(length, window)| self.windowed(framed, length, window, purpose));
-            keys.find(Result::is_ok)
-                .unwrap_or_else(|| Err(anyhow!("the payload cannot be read as {}: {error}", self.format())))
+            keys.find(Result::is_ok).unwrap_or_else(|| {
+                let reason = format!("the payload cannot be read as {}: {error}", self.format());
+                Err(error.context(reason))
+            })
         })
     }
 

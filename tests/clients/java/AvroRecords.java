@@ -145,13 +145,21 @@ public class AvroRecords {
             case UNION: return shown(schema.getTypes().get(PLAIN.resolveUnion(schema, datum)), datum);
             case ARRAY: return ((List<?>) datum).stream().map(item -> shown(schema.getElementType(), item)).toList();
             case MAP:
-                ((Map<?, ?>) datum).forEach((key, value) -> object.put(key.toString(), shown(schema.getValueType(), value)));
+                ((Map<?, ?>) datum).forEach((key, value) -> object.put(shownKey((Utf8) key), shown(schema.getValueType(), value)));
                 return object;
             case RECORD:
                 for (var field : schema.getFields()) object.put(field.name(), shown(field.schema(), ((GenericRecord) datum).get(field.pos())));
                 return object;
             default: return datum;
         }
+    }
+
+    // Each invalid byte follows its replacement character.
+    static String shownKey(Utf8 key) {
+        var bytes = ByteBuffer.wrap(key.getBytes(), 0, key.getByteLength());
+        var text = CharBuffer.allocate(3 * bytes.remaining());
+        while (StandardCharsets.UTF_8.newDecoder().decode(bytes, text, true).isError()) text.put("\ufffd%02X".formatted(bytes.get()));
+        return text.flip().toString();
     }
 
     static Object shownLogical(Object value) {

@@ -8,6 +8,7 @@ use num_bigint::BigInt;
 use uuid::Uuid;
 
 use super::types::{Binary, Named, Temporal, Type};
+use crate::Inconclusive;
 use crate::json::{Json, Outcome};
 use crate::scalars::{self, DAY};
 
@@ -74,7 +75,9 @@ impl<'a> Reader<'a> {
                 }
             },
             Type::Ambiguous(name) => {
-                bail!("a name within {name} can mean that record or a type without a namespace")
+                bail!(Inconclusive(format!(
+                    "a name within {name} can mean that record or a type without a namespace"
+                )))
             }
         }
     }

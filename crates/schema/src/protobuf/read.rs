@@ -1,11 +1,11 @@
 //! Reads the bytes of one message, also if a string in it is not UTF-8. Pure.
 
-use std::fmt::Write;
-
 use anyhow::Result;
 use bytes::Bytes;
 use prost::encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint};
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor};
+
+use crate::scalars::map_key;
 
 /// The library's limit of nested messages.
 const MAX_DEPTH: usize = 100;
@@ -70,16 +70,4 @@ fn repair(
         }
     }
     Some(())
-}
-
-/// Writes each invalid byte after its replacement character, so that different keys stay different entries.
-fn map_key(bytes: &[u8]) -> String {
-    let mut key = String::new();
-    for chunk in bytes.utf8_chunks() {
-        key.push_str(chunk.valid());
-        for byte in chunk.invalid() {
-            let _ = write!(key, "{}{byte:02X}", char::REPLACEMENT_CHARACTER);
-        }
-    }
-    key
 }

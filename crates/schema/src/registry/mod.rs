@@ -16,6 +16,7 @@ use reqwest::{Client, StatusCode, Url};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 pub(crate) use self::sources::Registered;
+use crate::Inconclusive;
 
 /// The largest response, and the largest schema including its references, in bytes.
 const MAX_BYTES: usize = 4 << 20;
@@ -253,11 +254,6 @@ impl Registry {
     }
 }
 
-/// The registry has not given a usable response, so it is unknown whether it has the schema.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct RegistryFailure(String);
-
 /// Why a request failed. For one address, the text is the end of a sentence about the registry.
 enum Failure {
     /// Other schemas may still be available.
@@ -269,7 +265,7 @@ enum Failure {
 impl Failure {
     fn into_error(self) -> anyhow::Error {
         let (Self::Schema(why) | Self::Registry(why)) = self;
-        RegistryFailure(why).into()
+        Inconclusive(why).into()
     }
 }
 

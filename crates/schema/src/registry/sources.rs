@@ -7,10 +7,10 @@ use std::collections::HashMap;
 use anyhow::{Context, Result, anyhow, bail};
 use serde::Deserialize;
 
-use super::{DELETED, MAX_BYTES, Registry, RegistryFailure, context_name};
+use super::{DELETED, MAX_BYTES, Registry, context_name};
 use crate::evidence::Subjects;
 use crate::schema::{Format, Source};
-use crate::{SchemaId, protobuf};
+use crate::{Inconclusive, SchemaId, protobuf};
 
 /// How many other schemas one may refer to, directly or indirectly.
 const MAX_REFERENCES: usize = 256;
@@ -189,7 +189,7 @@ impl Registry {
         let mut add_size = |response: &Response, context: &str| {
             bytes += response.size(context);
             if bytes > MAX_BYTES {
-                bail!("the schema and its references exceed {} MiB", MAX_BYTES >> 20);
+                bail!(Inconclusive(format!("the schema and its references exceed {} MiB", MAX_BYTES >> 20)));
             }
             Ok(())
         };
@@ -213,7 +213,7 @@ impl Registry {
             }
             indexes.insert(reference.clone(), None);
             if indexes.len() > MAX_REFERENCES {
-                bail!("the schema has more than {MAX_REFERENCES} references");
+                bail!(Inconclusive(format!("the schema has more than {MAX_REFERENCES} references")));
             }
             let response = self.referenced(&reference, &pending.source, format).await?;
             stack.push(pending);
@@ -241,15 +241,14 @@ impl Registry {
                 Ok(None)
             }
             Ok(None) => Err(anyhow!("{}, which the registry does not have", described())),
-            Err(error) => Err(RegistryFailure(format!("{}, but {error}", described())).into()),
+            Err(error) => Err(Inconclusive(format!("{}, but {error}", described())).into()),
         }
     }
 }
 
-/// The record may well be valid, so this counts as a failure of the registry.
 fn unknown_context(cause: &str) -> anyhow::Error {
     let remedy = "add /contexts/.NAME to the registry's URL";
-    RegistryFailure(format!("the context of its references is unknown: {cause}; {remedy}")).into()
+    Inconclusive(format!("the context of its references is unknown: {cause}; {remedy}")).into()
 }
 
 /// Splits a subject into the prefix of its context, which may be empty, and its name.
@@ -274,7 +273,7 @@ impl Response {
             None | Some("AVRO") => Ok(Format::Avro),
             Some("PROTOBUF") => Ok(Format::Protobuf),
             Some("JSON") => Ok(Format::Json),
-            Some(_) => bail!("the schema is not Avro, Protobuf or JSON Schema"),
+            Some(_) => bail!(Inconclusive("the schema is not Avro, Protobuf or JSON Schema".into())),
         }
     }
 

@@ -1,6 +1,6 @@
 //! All conditions of a search that need the decoded record.
 //!
-//! Must never: call a record undecodable because the registry has failed.
+//! Must never: call a record undecodable because the registry has failed, or because it exceeds a limit of the decoder.
 
 use std::fmt;
 
@@ -85,7 +85,7 @@ async fn is_undecodable(
         return Ok(true);
     }
     for failure in [of_key, of_value].into_iter().flatten().filter_map(Result::err) {
-        if !failure.is_registry_failure {
+        if !failure.may_be_valid {
             return Ok(true);
         }
         outcome = Err(NotCompared::Failed(failure.error));

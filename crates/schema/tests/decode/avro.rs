@@ -130,11 +130,11 @@ async fn invalid_text_hides_neither_fields_nor_entries() {
     let mock = Mock::avro(record("R", &[json!("string"), json!({"type": "map", "values": "int"})]));
     assert_eq!(
         mock.decode(1, b"\x04K\xf6\x02\x02\xf6\x02\0").await,
-        "{\"f0\":\"K\u{fffd}\",\"f1\":{\"\u{fffd}\":1}}"
+        "{\"f0\":\"K\u{fffd}\",\"f1\":{\"\u{fffd}F6\":1}}"
     );
     assert_eq!(
         mock.decode(1, b"\0\x08\x02\xf6\x02\x02k\x04\x02\xe4\x06\x02k\x08\0").await,
-        "{\"f0\":\"\",\"f1\":{\"k\":4,\"\u{fffd} (5A==)\":3,\"\u{fffd} (9g==)\":1}}"
+        "{\"f0\":\"\",\"f1\":{\"k\":4,\"\u{fffd}E4\":3,\"\u{fffd}F6\":1}}"
     );
 }
 

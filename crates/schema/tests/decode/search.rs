@@ -170,8 +170,13 @@ async fn a_record_is_undecodable_only_by_its_own_fault() {
     let (avro, down) = (Mock::avro(json!("int")), Mock::new(|_| (500, String::new())));
     let (good, cut) = (Some(&b"\0\0\0\0\x01\x02"[..]), Some(&b"\0\0\0\0\x01\x80"[..]));
     let (text, json) = (Some(&b"text"[..]), Some(&b"{}"[..]));
+    let (list, unusable) =
+        (Mock::avro(crate::record("List", &[json!(["null", "List"])])), Mock::avro(json!("Absent")));
+    let deep = [&b"\0\0\0\0\x01"[..], &[2; 64], &[0]].concat();
     let query = Query { undecodable: true, ..Query::default() };
     for (decoder, key, value, expected) in [
+        (Some(&list.decoder), None, Some(&deep[..]), None),
+        (Some(&unusable.decoder), None, good, None),
         (Some(&avro.decoder), text, good, Some(false)),
         (Some(&avro.decoder), None, None, Some(false)),
         (Some(&avro.decoder), None, cut, Some(true)),

@@ -255,7 +255,7 @@ async fn a_guid_takes_the_references_of_its_context() {
         let decoder =
             Decoder::new(Some(RegistryConfig { urls: config.urls + suffix, ..config }), None).unwrap();
         let decoding = decoder.decode("t", Field::Value, &[2], &guid).await;
-        assert!(!matches!(&decoding, Some(Err(undecoded)) if !undecoded.is_registry_failure));
+        assert!(!matches!(&decoding, Some(Err(undecoded)) if !undecoded.may_be_valid));
         let shown = shown(decoding);
         assert!(shown.contains(expected), "{names:?}, {suffix}: {shown}");
     }
