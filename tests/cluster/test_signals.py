@@ -1,7 +1,9 @@
 """Signals, Ctrl-Z and closed or full pipes in the commands of chronikctl and `chronik-server cluster`."""
 
+import concurrent.futures
 import contextlib
 import fcntl
+import functools
 import http.client
 import http.server
 import json
@@ -26,8 +28,9 @@ SIGNALS = [signal.SIGINT, signal.SIGTERM, signal.SIGHUP]
 # A command with one of these flags asks, streams, waits, or reads or writes a file.
 FLAGS = r"(?m)^ +(-\w, )?--(yes|follow|wait|timeout|records?|file)( |$)"
 QUESTION = r"\[y/N\] $|to confirm: $"
+DASHBOARD = "quit"
 ENTER_SCREEN, LEAVE_SCREEN = "\x1b[?1049h", "\x1b[?1049l"
-ADDRESSES = "--kafka 127.0.0.1:1 --wal 127.0.0.1:2 --raft 127.0.0.1:3"
+ADDRESSES = "--kafka {kafka} --wal {wal} --raft {raft}"
 
 # The arguments with which a command reaches its question in a protected context.
 QUESTIONS = {
@@ -51,7 +54,7 @@ QUESTIONS = {
     "key create": "ci --role read",
     "key revoke": "1",
     "link alter": "old --groups readers",
-    "link create": "old --bootstrap 127.0.0.1:1",
+    "link create": "old --bootstrap {kafka}",
     "link delete": "old",
     "link pause": "old",
     "link resume": "old",
@@ -101,6 +104,8 @@ class Case:
 
 
 CASES = [
+    # It comes first, because it takes longest to give up on a terminal that takes no output.
+    Case("top", "", DASHBOARD, is_on_terminal=True),
     *(Case(command, arguments, QUESTION, report="nothing was changed", is_on_terminal=True) for command, arguments in QUESTIONS.items()),
     # These ask only about objects that are costly to set up.
     Case("group redeliver", "readers --dry-run"),
@@ -116,11 +121,10 @@ CASES = [
     Case("group discarded", "readers --records"),
     Case("health", "--follow", "(?i)healthy|degraded", 0),
     Case("health", "--wait", None, 141),
-    Case("node can-stop", "1 --wait", ".", 141),
+    Case("node can-stop", "1 --wait", None, 141),
     Case("operation watch", "1", ".", 141, "continues in the background"),
     Case("operation watch", "1", ".", 141, "continues in the background", is_server=True),
     Case("remove-node", "1 --force", QUESTION, report="nothing was changed", is_on_terminal=True, is_server=True),
-    Case("top", "", "NODE", is_on_terminal=True),
     Case("topic consume", "orders --follow", "first", 0),
     Case("topic search", "orders --text first --follow", "first", 0, "1 record"),
 ]
@@ -133,7 +137,7 @@ class Proxy(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Forwarder)
         self.node, self.holds, self.responses = node, holds, responses or {}
         self.held, self.released = threading.Event(), threading.Event()
-        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.url, self.drops_held = f"http://127.0.0.1:{self.server_port}", False
         threading.Thread(target=self.serve_forever, args=(0.01,)).start()
 
     def __exit__(self, *_):
@@ -148,10 +152,12 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         if self.server.holds(f"{self.command} {self.path} {request.decode()}"):
             self.server.held.set()
             self.server.released.wait()
-            if self.command == "GET":
+            if self.command == "GET" or self.server.drops_held:
                 return
-        status, body = 200, self.server.responses.get(self.path)
-        if body is None:
+        if self.path in self.server.responses:
+            status, content = self.server.responses[self.path]
+            body = json.dumps(content).encode()
+        else:
             with contextlib.closing(http.client.HTTPConnection(self.server.node.at("admin"), timeout=SECONDS)) as connection:
                 connection.request(self.command, self.path, request, dict(self.headers))
                 response = connection.getresponse()
@@ -171,7 +177,7 @@ class Job:
     """A command in a process group of its own, as a shell starts it. Its output goes to one pipe or terminal."""
 
     def __init__(self, site, line, url=None, is_on_terminal=False, is_server=False, ignored=(), context="", **streams):
-        self.line, self.output = line, ""
+        self.line, self.output, self.is_stalled = line, "", False
         self.reader, self.writer = os.openpty() if is_on_terminal else os.pipe()
         os.set_blocking(self.reader, False)
         self.modes = termios.tcgetattr(self.writer) if is_on_terminal else None
@@ -197,7 +203,7 @@ class Job:
 
     def read(self):
         with contextlib.suppress(BlockingIOError):
-            while self.reader is not None:
+            while self.reader is not None and not self.is_stalled:
                 self.output += os.read(self.reader, 1 << 16).decode(errors="replace")
         return self.output
 
@@ -207,7 +213,7 @@ class Job:
             self.reader = None
 
     def wait(self, condition, what):
-        until(condition, lambda: f"{what}; {self}", SECONDS, pause=0.002)
+        until(condition, lambda: f"{what}; {self}", SECONDS, pause=0.01)
 
     def shows(self, pattern):
         def is_shown():
@@ -224,12 +230,25 @@ class Job:
         else:
             os.write(self.process.stdin.fileno(), text.encode())
 
+    def stall(self):
+        """Blocks further output: fills the pipe, or suspends the terminal as Ctrl-S does."""
+        self.is_stalled = True
+        if self.modes:
+            termios.tcflow(self.writer, termios.TCOOFF)
+            return
+        # A descriptor of its own leaves that of the command in blocking mode.
+        with open(f"/proc/self/fd/{self.writer}", "wb", buffering=0) as pipe:
+            os.set_blocking(pipe.fileno(), False)
+            while pipe.write(b"x" * select.PIPE_BUF):
+                pass
+
     def status(self):
         """The status as a shell reports it."""
         self.wait(lambda: (self.read(), self.process.poll())[1] is not None, "it ends")
         return 128 - self.process.returncode if self.process.returncode < 0 else self.process.returncode
 
     def is_stopped(self):
+        assert self.process.poll() is None, str(self)
         return os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WNOHANG | os.WNOWAIT) is not None
 
     def is_restored(self):
@@ -244,7 +263,7 @@ class Job:
             self.wait(self.is_restored, "the terminal is restored")
         self.process.send_signal(signal.SIGCONT)
         if is_full_screen:
-            self.shows(rf"(?s){re.escape(LEAVE_SCREEN)}.*{re.escape(ENTER_SCREEN)}.*NODE")
+            self.shows(rf"(?s){re.escape(LEAVE_SCREEN)}.*{re.escape(ENTER_SCREEN)}.*{DASHBOARD}")
 
 
 class Site:
@@ -253,6 +272,8 @@ class Site:
     def __init__(self, cluster, folder):
         (self.node,) = cluster.nodes
         self.cluster, self.folder = cluster, folder
+        # Responses that stand for objects which one node cannot have.
+        self.responses = {}
         self.variables = environment(cluster, XDG_CONFIG_HOME=str(folder), TMPDIR=str(folder))
         self.url = self.variables["CHRONIK_ADMIN_URL"]
 
@@ -281,50 +302,73 @@ def site(tmp_path_factory):
         (site.folder / "topics.yaml").write_text("topics: [{name: applied}]\n")
         (site.folder / "never-ready").write_text("#!/bin/sh\nexec sleep 600\n")
         (site.folder / "never-ready").chmod(0o755)
+        operation = json.loads(site.ctl("rebalance --dry-run -o json"))["operation"] | {"operation_id": 1, "state": "moving"}
+        site.responses["/admin/v1/operations/1"] = 200, operation
         yield site
 
 
-def test_every_streaming_or_asking_command_handles_each_signal_and_a_closed_pipe(site):
-    assert {case.command for case in CASES} == {command for command, text in command_tree().items() if re.search(FLAGS, text)}
-    operation = json.loads(site.ctl("rebalance --dry-run -o json"))["operation"] | {"operation_id": 1, "state": "moving"}
-    responses = {"/admin/v1/operations/1": json.dumps(operation).encode()}
-
-    @contextlib.contextmanager
-    def started(case, **streams):
-        with Proxy(site.node, lambda _: case.shown is None, responses) as proxy:
+@contextlib.contextmanager
+def started(site, case, **streams):
+    """The command of a case, once it has reached its state."""
+    with contextlib.ExitStack() as stack:
+        url = None
+        if case.shown is None or case.command == "operation watch":
+            proxy = stack.enter_context(Proxy(site.node, lambda _: case.shown is None, site.responses))
             # Each address gets its own timeout, so the command keeps waiting on a slow machine.
-            url = ",".join([proxy.url] * 10) if case.shown is None or case.command == "operation watch" else None
-            context = "guarded" if case.shown == QUESTION else ""
-            with Job(site, f"{case.command} {case.arguments}", url, case.is_on_terminal, case.is_server, context=context, **streams) as job:
-                if case.shown:
-                    job.shows(case.shown)
-                else:
-                    job.wait(proxy.held.is_set, "it sends a request")
-                yield job
-
-    for case in CASES:
-        for number in SIGNALS:
-            with started(case) as job:
-                job.stop_and_continue()
-                job.process.send_signal(number)
-                assert job.status() == 128 + number, str(job)
-                job.shows(case.report)
-                if case.is_on_terminal:
-                    job.wait(job.is_restored, "the terminal is restored")
-        if case.shown == QUESTION:
-            with closed_pipe() as pipe, started(case, stdout=pipe) as job:
-                job.type("n\n")
-                assert job.status() == 1, str(job)
-                job.shows("nothing was changed")
-        elif case.is_on_terminal:
-            with closed_pipe() as pipe, Job(site, case.command, stdout=pipe) as job:
-                assert job.status() in (0, 10), str(job)
+            url = ",".join([proxy.url] * 10)
+        line = f"{case.command} {case.arguments}".format(**{name: site.node.at(name) for name in ("kafka", "wal", "raft")})
+        context = "guarded" if case.shown == QUESTION else ""
+        job = stack.enter_context(Job(site, line, url, case.is_on_terminal, case.is_server, context=context, **streams))
+        if case.shown:
+            job.shows(case.shown)
         else:
-            with started(case) as job:
-                job.close_reader()
-                if case.without_reader is None:
-                    job.process.terminate()
-                assert job.status() == (143 if case.without_reader is None else case.without_reader), str(job)
+            job.wait(proxy.held.is_set, "it sends a request")
+        yield job
+
+
+def check_signal(site, case, number):
+    with started(site, case) as job:
+        job.stop_and_continue()
+        job.process.send_signal(number)
+        assert job.status() == 128 + number, str(job)
+        job.shows(case.report)
+        if case.is_on_terminal:
+            job.wait(job.is_restored, "the terminal is restored")
+
+
+def check_stalled_reader(site, case):
+    with started(site, case) as job:
+        job.stall()
+        job.process.terminate()
+        assert job.status() == 143, str(job)
+        assert not job.modes or termios.tcgetattr(job.writer) == job.modes, str(job)
+
+
+def check_closed_pipe(site, case):
+    if case.shown == QUESTION:
+        with closed_pipe() as pipe, started(site, case, stdout=pipe) as job:
+            job.type("n\n")
+            assert job.status() == 1, str(job)
+            job.shows("nothing was changed")
+    elif case.is_on_terminal:
+        with closed_pipe() as pipe, Job(site, case.command, stdout=pipe) as job:
+            assert job.status() in (0, 10), str(job)
+    else:
+        with started(site, case) as job:
+            job.close_reader()
+            if case.without_reader is None:
+                job.process.terminate()
+            assert job.status() == (143 if case.without_reader is None else case.without_reader), str(job)
+
+
+def test_every_streaming_or_asking_command_handles_each_signal_and_a_closed_or_full_pipe(site):
+    assert {case.command for case in CASES} == {command for command, text in command_tree().items() if re.search(FLAGS, text)}
+    checks = [check_stalled_reader, check_closed_pipe, *(functools.partial(check_signal, number=number) for number in SIGNALS)]
+    # The commands mostly wait.
+    with concurrent.futures.ThreadPoolExecutor(16) as pool:
+        runs = [(case, check, pool.submit(check, site, case)) for case in CASES for check in checks]
+    failures = [f"{case.command}, {check}: {run.exception()!r}" for case, check, run in runs if run.exception()]
+    assert not failures, "\n".join(failures)
     assert not list(site.folder.glob("chronik-*")), "demo and debug bundle leave no files"
     assert site.ctl("topic list -o name") == "orders\n"
 
@@ -413,10 +457,14 @@ def test_apply_ends_while_its_input_blocks(site):
         assert job.status() == 143
 
 
+def is_change(request):
+    return not re.match('GET|.*(dependants|"dry_run":true)', request)
+
+
 @contextlib.contextmanager
 def changing(site, line, held=""):
     """A command whose change is held on its way to the node."""
-    with Proxy(site.node, lambda request: not re.match('GET|.*(dependants|"dry_run":true)', request) and held in request) as proxy, Job(site, line, proxy.url) as job:
+    with Proxy(site.node, lambda request: is_change(request) and held in request) as proxy, Job(site, line, proxy.url) as job:
         job.wait(proxy.held.is_set, "it sends the change")
         yield job, proxy
 
@@ -440,12 +488,28 @@ def test_a_bulk_change_stops_after_the_object_in_flight(site):
     site.ctl("topic delete bulk-c --yes")
 
 
-def test_a_change_without_a_response_is_reported_as_unknown(site):
-    with changing(site, "topic delete missing --yes -o json") as (job, _):
+@pytest.mark.parametrize("is_disconnected", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_change_without_a_response_is_reported_as_unknown(site, is_disconnected):
+    with changing(site, "topic delete missing --yes -o json") as (job, proxy):
         job.process.terminate()
+        if is_disconnected:
+            proxy.drops_held = True
+            proxy.released.set()
         assert job.status() == 143
         problem = json.loads(job.read())["problem"]
         assert problem["code"] == "interrupted" and "the outcome is unknown for: topic.delete missing" in problem["detail"]
+
+
+def test_a_change_that_one_node_has_declined_goes_to_no_other_after_a_signal(site):
+    problem = {"type": "about:blank", "title": "No leader", "status": 503, "code": "no_leader", "detail": "", "hint": ""}
+    responses = {"/admin/v1/topics": (503, problem)}
+    with Proxy(site.node, is_change, responses) as proxy, Job(site, "topic create declined", f"{proxy.url},{site.url}") as job:
+        job.wait(proxy.held.is_set, "it sends the change")
+        job.process.terminate()
+        proxy.released.set()
+        assert job.status() == 143
+        job.shows("nothing was changed")
+    assert "declined" not in site.ctl("topic list -o name")
 
 
 def test_a_second_signal_ends_a_command_at_once(site):
@@ -458,7 +522,7 @@ def test_a_second_signal_ends_a_command_at_once(site):
 def test_top_works_on_a_terminal_without_a_size_and_ends_when_it_hangs_up(site):
     # A new terminal has no size, and a new session cannot ask that of the tests.
     with Job(site, "top", is_on_terminal=True, start_new_session=True) as job:
-        job.shows("NODE")
+        job.shows(DASHBOARD)
         job.close_reader()
         job.process.send_signal(signal.SIGHUP)
         assert job.status() in (1, 129)
@@ -466,14 +530,14 @@ def test_top_works_on_a_terminal_without_a_size_and_ends_when_it_hangs_up(site):
 
 def test_top_restores_the_terminal_at_sigquit(site):
     with Job(site, "top", is_on_terminal=True) as job:
-        job.shows("NODE")
+        job.shows(DASHBOARD)
         resource.prlimit(job.process.pid, resource.RLIMIT_CORE, (0, 0))
         job.process.send_signal(signal.SIGQUIT)
         assert job.status() == 131
         job.wait(job.is_restored, "the terminal is restored")
 
 
-@pytest.mark.parametrize(("line", "shown"), [("top --view nodes", "NODE"), ("topic delete orders", "Type orders to confirm")])
+@pytest.mark.parametrize(("line", "shown"), [("top --view nodes", DASHBOARD), ("topic delete orders", "Type orders to confirm")])
 def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown):
     def state():
         try:
@@ -490,7 +554,7 @@ def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown):
         terminal.wait(shown)
         pid = int((tmp_path / "pid").read_text())
         stop()
-        assert "NODE" not in terminal.screen()
+        assert DASHBOARD not in terminal.screen()
         terminal.begin("fg")
         until(lambda: state() != "T", terminal.screen)
         terminal.wait(shown)
@@ -498,3 +562,12 @@ def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown):
         terminal.begin("kill %1")
         until(lambda: state() == "Z", terminal.screen)
         terminal.wait("interrupted by SIGTERM")
+
+
+def test_top_in_the_background_leaves_the_terminal_alone_and_ends_at_sigterm(site, tmp_path):
+    with prompt(site.cluster, tmp_path) as terminal:
+        terminal.begin(f"chronikctl top --record {tmp_path}/recording &")
+        until(lambda: (tmp_path / "recording").exists() and (tmp_path / "recording").stat().st_size, terminal.screen)
+        assert DASHBOARD not in terminal.screen()
+        terminal.begin("kill $!; wait $!; echo status $?")
+        terminal.wait("interrupted by SIGTERM", "status 143")
