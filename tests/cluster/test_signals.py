@@ -537,8 +537,11 @@ def test_top_restores_the_terminal_at_sigquit(site):
         job.wait(job.is_restored, "the terminal is restored")
 
 
-@pytest.mark.parametrize(("line", "shown"), [("top --view nodes", DASHBOARD), ("topic delete orders", "Type orders to confirm")])
-def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown):
+@pytest.mark.parametrize(
+    ("line", "shown", "then"),
+    [("top", DASHBOARD, ""), ("topic delete orders", "Type orders to confirm", ""), ("topic delete orders", "Type orders to confirm", "bg")],
+)
+def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown, then):
     def state():
         try:
             return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
@@ -559,6 +562,10 @@ def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown):
         until(lambda: state() != "T", terminal.screen)
         terminal.wait(shown)
         stop()
+        if then:
+            # The command reads the terminal from the background, which stops it again.
+            terminal.begin(f"{then}; wait %1; echo stopped by $?")
+            terminal.wait(f"stopped by {128 + signal.SIGSTOP}")
         terminal.begin("kill %1")
         until(lambda: state() == "Z", terminal.screen)
         terminal.wait("interrupted by SIGTERM")

@@ -103,8 +103,6 @@ fn receive(mut signals: Signals) {
                 first = Some((number, Instant::now()));
                 RECEIVED.store(number as usize, SeqCst);
                 CHANGED.notify_waiters();
-                // A read of the terminal from the background fails from now on.
-                disposition::ignore(SIGTTIN);
                 if thread::Builder::new().spawn(move || enforce_deadlines(Signal(number))).is_err() {
                     Signal(number).force_exit();
                 }
@@ -119,7 +117,10 @@ fn receive(mut signals: Signals) {
 fn stop_for_input() {
     // Another thread may be about to run the handler of that signal.
     thread::sleep(Duration::from_millis(50));
-    if !has_arrived() && !job::is_in_foreground() {
+    if has_arrived() {
+        // The read now fails. Otherwise it would raise SIGTTIN without end, and keep this thread from the other signal.
+        disposition::ignore(SIGTTIN);
+    } else if !job::is_in_foreground() {
         let _ = low_level::raise(SIGSTOP);
     }
 }

@@ -124,11 +124,14 @@ pub(crate) fn prompt(question: &str) -> io::Result<String> {
         let read = io::stdin().lock().read_line(&mut line);
         sender.send(read.map(|_| line))
     })?;
-    wait(&lines, 0).filter(|_| !signals::has_arrived()).unwrap_or_else(|| {
-        // The cursor is still in the line of the question.
+    let line = wait(&lines, 0)
+        .filter(|_| !signals::has_arrived())
+        .unwrap_or_else(|| Err(io::Error::new(ErrorKind::Interrupted, "the command was interrupted")));
+    if !line.as_ref().is_ok_and(|line| line.ends_with('\n')) {
+        // After a signal or Ctrl-D, the cursor is still in the line of the question.
         let _ = Stream::Error.write(b"\n");
-        Err(io::Error::new(ErrorKind::Interrupted, "the command was interrupted"))
-    })
+    }
+    line
 }
 
 /// Waits for the result of a thread, but after a signal only for this many intervals.

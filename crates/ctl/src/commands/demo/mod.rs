@@ -43,7 +43,7 @@ Exit codes:
     0  every acknowledged record was read back exactly once and in order
     1  that check failed, or the nodes could not be started
     2  invalid usage
-  130  interrupted before the check finished";
+  130  interrupted before the check finished (143: SIGTERM, 129: SIGHUP)";
 
 /// The arguments of `demo`.
 #[derive(Debug, Clone, Args)]

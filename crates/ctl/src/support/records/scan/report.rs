@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use chronik_admin_types::Envelope;
 use chronik_admin_types::v1::SearchFilter;
 use chronik_common::admin::command::CommandError;
+use chronik_common::process::signals;
 use chronik_util::units::{bytes, count};
 
 use super::Scan;
@@ -66,6 +67,7 @@ impl Scan<'_> {
             }
             return Ok(());
         }
+        let is_partial = self.is_incomplete || signals::received().is_some();
         if is_search {
             self.console.note(&self.summary.search_line());
             let compares_bytes = |filter: &SearchFilter| filter.key.is_some() || !filter.text.is_empty();
@@ -78,7 +80,7 @@ impl Scan<'_> {
             for uncompared in &self.summary.not_compared {
                 self.console.note(&uncompared.line());
             }
-        } else if self.summary.records == 0 && self.console.rewrites() && !self.range.follow {
+        } else if self.summary.records == 0 && !is_partial && self.console.rewrites() && !self.range.follow {
             self.console.note("There are no records in this range.");
         }
         for line in not_read_lines(&self.summary.not_read) {
