@@ -234,7 +234,8 @@ def test_a_key_is_found_where_each_client_puts_it(cluster, topic):
         send(cluster, topic, [{"key": key, "value": partitioner} for key in keys], partitioner=partitioner)
     with contextlib.closing(kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap)) as python:
         chosen = {key: python.send(topic, b"kafka-python", key).get(SECONDS).partition for key in keys}
-    run(cluster, "produce", topic, "-K", ":", stdin=b"".join(key + b":chronikctl\n" for key in keys))
+    for flags, code in [([], USAGE), (["--partitioner", "murmur2"], 0)]:
+        run(cluster, "produce", topic, "-K", ":", *flags, stdin=b"".join(key + b":chronikctl\n" for key in keys), code=code)
     for key in keys:
         found, summary = search(cluster, topic, "--key-hex", key.hex())
         places = {one["value"]: one["partition"] for one in found}

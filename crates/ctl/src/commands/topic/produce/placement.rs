@@ -250,8 +250,8 @@ impl<'a> Placement<'a> {
             .map(|it| format!("{it} ({}) chooses partition {}", it.clients(), it.partition(key, count)))
             .collect();
         let reason = if choices.is_empty() {
-            "no known partitioner explains the topic's keys: its producers choose partitions in another way, or have \
-             written too few keys since partitions were added"
+            "no known partitioner explains the topic's keys: its producers differ, choose partitions in another way, \
+             or have written too few keys since partitions were added"
                 .into()
         } else {
             format!("the topic's keys are few, or its producers differ: {}", choices.join(", and "))
