@@ -324,6 +324,5 @@ def test_messages_that_googles_library_writes_with_their_length_are_decoded(sing
         proto.serialize_length_prefixed(message, output := io.BytesIO())
         values.append(output.getvalue())
     topic, flags = write(single, values), ["--proto-message", "google.type.Money"]
-    assert decoded(single, topic, *flags, "--proto-prefix", "varint") == list(map(canonical, messages))
-    for found, message in zip(decoded(single, topic, *flags), messages, strict=True):
-        assert found == canonical(message) or "--proto-prefix varint" in found["error"]
+    for prefix in (["--proto-prefix", "varint"], []):
+        assert decoded(single, topic, *flags, *prefix) == list(map(canonical, messages))

@@ -23,6 +23,7 @@ use prost_reflect::{FileDescriptor, MessageDescriptor};
 pub(crate) use self::built_in::is_built_in;
 use self::link::File;
 use self::prefix::Prefix;
+use crate::Inconclusive;
 use crate::json::{Json, Outcome};
 use crate::schema::Source;
 use crate::wire::{Framed, SchemaId};
@@ -103,11 +104,12 @@ impl Root {
                 .with_context(|| format!("the schema has no message at index {indexes:?}")),
             (Self::File(file), None) => {
                 let mut messages = file.messages();
-                match (messages.next(), messages.next()) {
-                    (Some(only), None) => Ok(only),
-                    (None, _) => bail!("the Protobuf file defines no message; pass one that does"),
-                    _ => bail!("its message type is unknown; pass --proto-message"),
-                }
+                let reason = match (messages.next(), messages.next()) {
+                    (Some(only), None) => return Ok(only),
+                    (None, _) => "the Protobuf file defines no message; pass one that does",
+                    _ => "its message type is unknown; pass --proto-message",
+                };
+                bail!(Inconclusive(reason.to_owned()))
             }
         }
     }

@@ -3,7 +3,9 @@
 //! With a local schema, nothing states the prefix, and a length can look like a field or a schema id. Each prefix that fits
 //! the bytes is therefore tried.
 //!
-//! Must never: choose between two readings that give different messages.
+//! Must never: choose between two readings, unless one is [`Fit::Exact`] and the other is [`Fit::Garbled`].
+
+use std::slice;
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
@@ -11,6 +13,7 @@ use prost_reflect::{DynamicMessage, MessageDescriptor};
 use strum::IntoEnumIterator;
 
 use super::{Root, read};
+use crate::Inconclusive;
 use crate::wire::{Framed, SchemaId};
 
 /// The most message indexes in a record. The parser allows less nesting than this.
@@ -38,6 +41,24 @@ pub enum Prefix {
     Grpc,
 }
 
+/// How well the outermost fields of a message fit its type.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    /// They are out of order, and some are unknown. Bytes that are read from the wrong position usually look like this.
+    Garbled,
+    /// They are out of order, or some are unknown.
+    Possible,
+    /// They are in the order of their numbers, as serializers write them, and all are known.
+    Exact,
+}
+
+/// The messages of a record if it has a certain prefix.
+struct Reading {
+    messages: Vec<DynamicMessage>,
+    /// The worst fit among them.
+    fit: Fit,
+}
+
 /// Reads a record in Confluent's wire format with its writer's schema.
 pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<DynamicMessage> {
     let indexes = message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload))?;
@@ -47,30 +68,9 @@ pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<Dynamic
 /// Reads a record with a local schema. Without `named`, the prefix is detected.
 pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> Result<Vec<DynamicMessage>> {
     let record = Record::new(root, framed, named.is_some());
-    if let Some(prefix) = named {
-        let unfit = || format!("it does not have the prefix {prefix}; check --proto-prefix");
-        return record.read(prefix).with_context(unfit)?;
-    }
-    let (mut found, mut failures) = (None::<(Prefix, Vec<DynamicMessage>)>, Vec::new());
-    for prefix in Prefix::iter() {
-        match (record.read(prefix), &found) {
-            (Some(Ok(messages)), None) => found = Some((prefix, messages)),
-            (Some(Ok(_)), Some((first, _))) => bail!(
-                "it has two readings, because its first bytes may be a length prefix; pass --proto-prefix {first} or \
-                 --proto-prefix {prefix}"
-            ),
-            (Some(Err(error)), _) => failures.push((prefix, error)),
-            (None, _) => {}
-        }
-    }
-    match (found, &*failures) {
-        (Some((_, messages)), _) => Ok(messages),
-        (None, [(_, error), (prefix, other), ..]) if error.to_string() != other.to_string() => {
-            bail!("{error}; after a length prefix ({prefix}): {other}")
-        }
-        (None, [(_, error), ..]) => bail!("{error}"),
-        (None, []) => bail!("its prefix is unknown"),
-    }
+    let Some(prefix) = named else { return Ok(record.detect()?.1.messages) };
+    let unfit = || format!("it does not have the prefix {prefix}; check --proto-prefix");
+    Ok(record.read(prefix).with_context(unfit)??.messages)
 }
 
 /// Returns the schema id of a record that [`read_local`] has read, if its prefix is Confluent's.
@@ -80,7 +80,7 @@ pub(super) fn local_id(root: &Root, framed: Framed, named: Option<Prefix>) -> Op
         || [FIXED32_BYTES, GRPC_BYTES].into_iter().any(|width| record.after_length(width).is_some());
     record.framed.id.filter(|_| match named {
         Some(prefix) => prefix == Prefix::Confluent,
-        None => !may_be_length() || record.read_confluent().is_ok(),
+        None => !may_be_length() || record.detect().is_ok_and(|(prefix, _)| prefix == Prefix::Confluent),
     })
 }
 
@@ -103,39 +103,66 @@ impl<'a> Record<'a> {
         Self { root, framed, leading_id, is_prefix_known }
     }
 
+    /// Returns the only prefix that gives a reading.
+    fn detect(&self) -> Result<(Prefix, Reading)> {
+        let (mut readings, mut failures) = (Vec::new(), Vec::new());
+        for prefix in Prefix::iter() {
+            match self.read(prefix) {
+                Some(Ok(reading)) => readings.push((prefix, reading)),
+                // A later prefix may lack only the type that message indexes would have selected.
+                Some(Err(error)) if error.is::<Inconclusive>() && readings.is_empty() => return Err(error),
+                Some(Err(error)) => failures.push((prefix, error)),
+                None => {}
+            }
+        }
+        if readings.iter().any(|(_, reading)| reading.fit == Fit::Exact) {
+            readings.retain(|(_, reading)| reading.fit != Fit::Garbled);
+        }
+        if let [(first, _), (second, _), ..] = &*readings {
+            bail!(Inconclusive(format!(
+                "it has two readings, because its first bytes may be a length prefix; pass --proto-prefix {first} or \
+                 --proto-prefix {second}"
+            )));
+        }
+        readings.pop().ok_or_else(|| match &*failures {
+            [(_, error), (prefix, other), ..] => {
+                anyhow!("{error}; after a length prefix ({prefix}): {other}")
+            }
+            [(_, error)] => anyhow!("{error}"),
+            [] => anyhow!("its prefix is unknown"),
+        })
+    }
+
     /// Returns `None` if the bytes cannot have this prefix.
-    fn read(&self, prefix: Prefix) -> Option<Result<Vec<DynamicMessage>>> {
+    fn read(&self, prefix: Prefix) -> Option<Result<Reading>> {
         let payload = &self.framed.payload;
         let is_whole = self.framed.id.is_none();
         let parts = match prefix {
-            Prefix::Confluent => return self.framed.id.map(|_| self.read_confluent().map(|one| vec![one])),
+            Prefix::Confluent => return self.framed.id.map(|_| self.read_confluent()),
             Prefix::None => is_whole.then(|| vec![payload.clone()])?,
             Prefix::Varint => split_delimited(payload).filter(|_| is_whole)?,
             Prefix::Fixed32 => vec![self.after_length(FIXED32_BYTES)?],
             Prefix::Grpc => vec![self.after_length(GRPC_BYTES)?],
         };
-        Some(
-            self.root
-                .message(None)
-                .and_then(|root| parts.iter().map(|part| read_checked(&root, part)).collect()),
-        )
+        Some(self.root.message(None).and_then(|root| Reading::of(&root, &parts)))
     }
 
-    fn read_confluent(&self) -> Result<DynamicMessage> {
+    fn read_confluent(&self) -> Result<Reading> {
         let Framed { header_rest, payload, .. } = &self.framed;
         let (mut header_rest, mut rest) = (header_rest.clone(), payload.clone());
-        let indexes = message_indexes(header_rest.as_mut().unwrap_or(&mut rest));
-        let message = indexes.and_then(|indexes| read_checked(&self.root.message(Some(&indexes))?, &rest))?;
+        let indexes = message_indexes(header_rest.as_mut().unwrap_or(&mut rest))?;
+        let has_leading_indexes = rest.len() < payload.len();
+        let reading = Reading::of(&self.root.message(Some(&indexes))?, &[rest])?;
         // A writer that leaves out the indexes has a field in their place. A named type would not reveal that.
         if !self.is_prefix_known
-            && rest.len() < payload.len()
-            && self.root.message(None).is_ok_and(|root| read_checked(&root, payload).is_ok())
+            && has_leading_indexes
+            && self.root.message(None).is_ok_and(|root| Reading::of(&root, slice::from_ref(payload)).is_ok())
         {
-            bail!(
-                "its message indexes could also be fields; pass --proto-prefix confluent if it has indexes"
-            );
+            let reason =
+                "its message indexes could also be fields; pass --proto-prefix confluent if it has indexes";
+            bail!(Inconclusive(reason.to_owned()));
         }
-        Ok(message)
+        Ok(reading)
     }
 
     /// Returns the rest of the bytes if their first `width` are its length, big-endian.
@@ -168,16 +195,26 @@ fn split_delimited(bytes: &Bytes) -> Option<Vec<Bytes>> {
     Some(parts)
 }
 
-/// Reads a message whose type the user has chosen. Many texts and messages of other types parse as unknown fields.
-fn read_checked(descriptor: &MessageDescriptor, bytes: &Bytes) -> Result<DynamicMessage> {
-    let message = read::message(descriptor, bytes)?;
-    if message.unknown_fields().next().is_some()
-        && message.fields().next().is_none()
-        && message.extensions().next().is_none()
-    {
-        bail!("it has only fields that {} lacks; check --proto and --proto-message", descriptor.full_name());
+impl Reading {
+    /// Reads messages whose type the user has chosen. Many texts and messages of other types parse as unknown fields.
+    fn of(descriptor: &MessageDescriptor, parts: &[Bytes]) -> Result<Self> {
+        let mut reading = Self { messages: Vec::new(), fit: Fit::Exact };
+        for bytes in parts {
+            let message = read::message(descriptor, bytes)?;
+            let is_known = message.unknown_fields().next().is_none();
+            if !is_known && message.fields().next().is_none() && message.extensions().next().is_none() {
+                let name = descriptor.full_name();
+                bail!("it has only fields that {name} lacks; check --proto and --proto-message");
+            }
+            reading.fit = reading.fit.min(match (is_known, read::field_numbers(bytes).is_sorted()) {
+                (true, true) => Fit::Exact,
+                (false, false) => Fit::Garbled,
+                _ => Fit::Possible,
+            });
+            reading.messages.push(message);
+        }
+        Ok(reading)
     }
-    Ok(message)
 }
 
 /// Reads the path from the file to the message's type: a count and the indexes, as zigzag varints.

@@ -2,7 +2,9 @@
 
 use anyhow::Result;
 use bytes::Bytes;
-use prost::encoding::{WireType, decode_key, decode_varint, encode_key, encode_varint};
+use prost::encoding::{
+    DecodeContext, WireType, decode_key, decode_varint, encode_key, encode_varint, skip_field,
+};
 use prost_reflect::{DynamicMessage, Kind, MessageDescriptor};
 
 use crate::scalars::map_key;
@@ -17,6 +19,14 @@ pub(super) fn message(descriptor: &MessageDescriptor, bytes: &Bytes) -> Result<D
         let mut repaired = Vec::with_capacity(bytes.len());
         repair(Some(descriptor), &mut &bytes[..], &mut repaired, 0).ok_or(error)?;
         Ok(DynamicMessage::decode(descriptor.clone(), Bytes::from(repaired))?)
+    })
+}
+
+/// Returns the numbers of the outermost fields of a valid message, in the order of its bytes.
+pub(super) fn field_numbers(mut rest: &[u8]) -> impl Iterator<Item = u32> {
+    std::iter::from_fn(move || {
+        let (number, wire_type) = decode_key(&mut rest).ok()?;
+        skip_field(wire_type, number, &mut rest, DecodeContext::default()).ok().map(|()| number)
     })
 }
 

@@ -23,6 +23,13 @@ async fn decode(decoder: &Decoder, bytes: &[u8]) -> String {
     outcome.map_or_else(|undecoded| undecoded.error, |decoded| decoded.data.to_string())
 }
 
+/// Returns why a value that may be valid is not decoded.
+async fn doubt(decoder: &Decoder, bytes: &[u8]) -> String {
+    let undecoded = decoder.decode("t", Field::Value, bytes, &[]).await.unwrap().unwrap_err();
+    assert!(undecoded.may_be_valid, "{}", undecoded.error);
+    undecoded.error
+}
+
 /// A registry whose schema is the first file. A file refers to those whose names it quotes, in the version that its own
 /// name has after `@`, or else in the only one.
 fn registry(files: Files<'_>) -> Mock {
@@ -236,13 +243,14 @@ const FLOW: Files<'_> =
     &[("flow.proto", "message Flow { uint32 kind = 1; uint32 packets = 2; string site = 3; }")];
 
 #[tokio::test]
-async fn a_message_after_any_prefix_is_decoded_or_reported_as_ambiguous() {
+async fn a_message_after_any_prefix_is_decoded() {
     let detecting = local(FLOW, &["Flow"], None).unwrap();
     for prefix in [Prefix::None, Prefix::Varint, Prefix::Fixed32, Prefix::Grpc, Prefix::Confluent] {
-        let (named, mut ambiguous) = (local(FLOW, &["Flow"], Some(prefix)).unwrap(), 0);
+        let named = local(FLOW, &["Flow"], Some(prefix)).unwrap();
+        // About one length in eight is also the tag of an unknown field that covers the first two.
         for length in 0..300 {
             let site = "x".repeat(length);
-            let message = [&[8, 4, 16, 6][..], &field(3, site.as_bytes())].concat();
+            let message = [&[8, 5, 16, 6][..], &field(3, site.as_bytes())].concat();
             let size = u32::try_from(message.len()).unwrap().to_be_bytes();
             let start = match prefix {
                 Prefix::None => Vec::new(),
@@ -252,26 +260,26 @@ async fn a_message_after_any_prefix_is_decoded_or_reported_as_ambiguous() {
                 Prefix::Confluent => vec![0, 0, 0, 0, 20, 0],
             };
             let (bytes, expected) =
-                ([start, message].concat(), format!(r#"{{"kind":4,"packets":6,"site":"{site}"}}"#));
+                ([start, message].concat(), format!(r#"{{"kind":5,"packets":6,"site":"{site}"}}"#));
             assert_eq!(decode(&named, &bytes).await, expected, "{prefix}");
-            match detecting.decode("t", Field::Value, &bytes, &[]).await.unwrap() {
-                Ok(decoded) => {
-                    assert_eq!(decoded.data.get(), expected, "{prefix}");
-                    assert_eq!(decoded.schema_id.is_some(), prefix == Prefix::Confluent, "{prefix}");
-                }
-                Err(undecoded) => {
-                    assert!(
-                        undecoded.error.contains(&format!("--proto-prefix {prefix}")),
-                        "{}",
-                        undecoded.error
-                    );
-                    ambiguous += 1;
-                }
-            }
+            let decoded = detecting.decode("t", Field::Value, &bytes, &[]).await.unwrap().unwrap();
+            assert_eq!(decoded.data.get(), expected, "{prefix}");
+            assert_eq!(decoded.schema_id.is_some(), prefix == Prefix::Confluent, "{prefix}");
         }
-        // About one length in eight is also the tag of an unknown field that covers the first two.
-        assert!(ambiguous <= if prefix == Prefix::Varint { 40 } else { 3 }, "{prefix}: {ambiguous}");
     }
+}
+
+#[tokio::test]
+async fn only_a_garbled_reading_gives_way_and_only_to_an_exact_one() {
+    let files = [("m.proto", "message M { int32 a = 1; int32 b = 2; int32 c = 3; int32 d = 4; }")];
+    let decoder = local(&files, &[], None).unwrap();
+    // After the length 8, these have the fields 8 and 4.
+    let exact = b"\x08\x45\x10\x41\x18\x3e\x20\x8b\x02";
+    assert_eq!(decode(&decoder, exact).await, r#"{"a":69,"b":65,"c":62,"d":267}"#);
+    let with_unknown_field = b"\x08\x45\x10\x41\x28\x3e\x20\x8b\x02";
+    assert!(doubt(&decoder, with_unknown_field).await.contains("two readings"));
+    // After the length 8, this has the fields 2 and 21 in order, as the record of a newer writer could.
+    assert!(doubt(&decoder, b"\x08\x10\x10\xad\x01\x18\x01\x20\x01").await.contains("two readings"));
 }
 
 #[tokio::test]
@@ -279,11 +287,16 @@ async fn a_value_with_two_readings_needs_its_prefix_named() {
     let with = |prefix| local(FLOW, &["Flow"], prefix).unwrap();
     // Field 2 with the value 26, or the length 16 and then field 3.
     let both = b"\x10\x1a\x08a\x1a\x05hello\x08\x01\x08\x01\x08\x01";
-    assert!(decode(&with(None), both).await.contains("pass --proto-prefix none or --proto-prefix varint"));
+    assert!(doubt(&with(None), both).await.contains("pass --proto-prefix none or --proto-prefix varint"));
     assert!(decode(&with(Some(Prefix::Varint)), both).await.starts_with(r#"{"kind":1,"packets":0,"#));
     assert!(decode(&with(Some(Prefix::Grpc)), both).await.contains("does not have the prefix grpc"));
     let two = r#"[{"kind":1,"packets":0,"site":""},{"kind":2,"packets":0,"site":""}]"#;
     assert_eq!(decode(&with(None), b"\x02\x08\x01\x02\x08\x02").await, two);
     let without_indexes = b"\0\0\0\0\x63\x08\x04\x10\x06\x10\x1a\x08a\x1a\x05hello";
-    assert!(decode(&with(None), without_indexes).await.contains("could also be fields"));
+    assert!(doubt(&with(None), without_indexes).await.contains("could also be fields"));
+    // The length 7, or the schema id 1800 with the indexes 8 and 3.
+    let fixed = b"\0\0\0\x07\x08\x04\x10\x06\x1a\x01x";
+    assert!(doubt(&with(None), fixed).await.contains("--proto-prefix confluent or --proto-prefix fixed32"));
+    let several = local(&[("m.proto", "message A {} message B {}")], &[], None).unwrap();
+    assert!(doubt(&several, b"").await.contains("pass --proto-message"));
 }
