@@ -328,6 +328,10 @@ def test_a_skip_finds_its_record_in_the_object_store(topic):
         linking.send(history.plain, topic, (history.random.randbytes(2048).hex() for _ in range(2500)))
         with wire.Connection(nodes.bootstrap) as connection:
             until(lambda: connection.local_log_start(topic, 0) > history.end, "the history is only in the store", 120)
+        with store.failing(refuses=503):
+            history.move(UNKNOWN, history.end - 1, "--yes")
+            assert "first_unread_ms" in history.position(UNKNOWN)
+        history.move(UNKNOWN, 1, "--yes")
         assert history.skip(UNKNOWN)["code"] == "isolation_unknown"
         assert [history.skip(level)["to"] for level in (UNCOMMITTED, COMMITTED)] == [2, 53]
         position = history.position(COMMITTED)

@@ -244,8 +244,9 @@ families! {
          minus this is the lag in offsets, including deleted ones and transaction markers";
     GROUP_LAG: Gauge "chronik_consumer_group_lag_records" ["group", "topic"],
         "Consumer group lag: the records that the group will receive, without transaction markers and \
-         compacted offsets, summed over the topic's partitions that have a committed offset; like the next two metrics, it is reported by the coordinator, is at most 5 seconds \
-         old, and is absent while a leader does not respond";
+         compacted offsets, summed over the topic's partitions that have a committed offset; like the \
+         next two metrics, it is reported by the coordinator, is at most 5 seconds old, \
+         and is absent while a leader does not respond";
     GROUP_LAG_SECONDS: Gauge "chronik_consumer_group_lag_seconds" ["group", "topic"],
         "Consumer group time lag: age in seconds of the oldest unread record, by its timestamp; 0 if \
          the group has caught up";

@@ -40,7 +40,7 @@ impl LivePartition {
 impl FirstRecords<'_> {
     /// Returns the first record at or after `start`; `None` if there is none, or if the log could not be read in time.
     /// [`LivePartition::record_counter`] then counts no record only in the first case. With `read_committed`, the record
-    /// may be at or after the last stable offset.
+    /// may be at or after the last stable offset. An offset in the object store counts as a record until it has been read.
     pub async fn find(&mut self, start: i64, read_committed: bool) -> Option<FirstRecord> {
         let (partition, mut from) = (self.partition, start);
         loop {
@@ -56,14 +56,15 @@ impl FirstRecords<'_> {
                 return Some(FirstRecord { offset, written_ms });
             }
             if self.batch(next).is_none() {
-                if next < partition.local_log_start_offset() && next >= partition.gaps_end() {
+                let is_remote = next < partition.local_log_start_offset();
+                let is_needed = !is_remote || next < partition.gaps_end();
+                let max_bytes = if from == start { 1 } else { GAP_READ_BYTES };
+                if !is_needed || self.read(next, max_bytes).await.is_none() {
+                    // A slow object store must not hide that records are old. The time index has their age.
+                    is_remote.then_some(())?;
                     let written_ms = partition.written_ms(next).await.ok()?;
                     return Some(FirstRecord { offset: next, written_ms });
                 }
-                (Instant::now() < self.deadline).then_some(())?;
-                let read =
-                    partition.read_for_gaps(next..self.end, if from == start { 1 } else { GAP_READ_BYTES });
-                self.last_read = timeout_at(self.deadline, read).await.ok()??;
             }
             let batch = self.batch(next)?;
             let found = batch.first_record(next, read_committed);
@@ -83,6 +84,14 @@ impl FirstRecords<'_> {
             }
             from = batch.offsets.end;
         }
+    }
+
+    /// Reads from this offset on; `None` if that fails or the deadline passes.
+    async fn read(&mut self, offset: i64, max_bytes: usize) -> Option<()> {
+        (Instant::now() < self.deadline).then_some(())?;
+        let read = self.partition.read_for_gaps(offset..self.end, max_bytes);
+        self.last_read = timeout_at(self.deadline, read).await.ok()??;
+        Some(())
     }
 
     /// The batch of the last read that has this offset.

@@ -127,7 +127,7 @@ impl ConsumerGroups {
                 markers: first.map_or(if records == 0 { end - from } else { 0 }, |first| first.offset - from),
                 written_ms: readable.and_then(|first| first.written_ms),
                 expiring,
-                // The log of a restore may have markers in the object store, although it knows no transaction.
+                // In the object store, the search may have taken an offset for a record without reading it.
                 first: first.map(|first| first.offset).filter(|offset| *offset >= local_start),
                 records: Some(records),
                 held: counter.records(from.max(readable_end)..end, read_committed),
