@@ -118,7 +118,7 @@ def test_a_search_counts_the_values_that_it_cannot_compare_and_finds_them(cluste
         terminal.press("Enter")
         terminal.wait("with undecodable", "offset 1  time", "plain words")
         terminal.press("Escape")
-        terminal.wait("records of top-mixed-0 ─")
+        terminal.wait("records of top-mixed-0 ━")
         terminal.type("/n=1")
         terminal.press("Enter")
         terminal.wait("offset 0  time", "Not compared: 1 record, such as offset 1")
