@@ -56,7 +56,7 @@ Exit codes:
     2  invalid usage or configuration
     3  no node could be reached
     4  the admin API key is missing or wrong
-   10  the cluster responded but is not healthy; a dry run found a blocker
+   10  the cluster responded but is not healthy; a dry run found a blocker; a result is incomplete
    11  --timeout expired; the operation continues
   130  interrupted by Ctrl-C (143: SIGTERM, 129: SIGHUP); the operation continues
   141  the reader of the output left before the wait had ended"
