@@ -106,7 +106,10 @@ class Case:
 CASES = [
     # It comes first, because it takes longest to give up on a terminal that takes no output.
     Case("top", "", DASHBOARD, is_on_terminal=True),
-    *(Case(command, arguments, QUESTION, report="nothing was changed", is_on_terminal=True) for command, arguments in QUESTIONS.items()),
+    *(
+        Case(command, arguments, QUESTION, report="nothing was changed", is_on_terminal=True)
+        for command, arguments in QUESTIONS.items()
+    ),
     # These ask only about objects that are costly to set up.
     Case("group redeliver", "readers --dry-run"),
     Case("link promote", "orders --dry-run"),
@@ -278,7 +281,15 @@ class Site:
         self.url = self.variables["CHRONIK_ADMIN_URL"]
 
     def ctl(self, line, text=""):
-        done = subprocess.run([ctl_binary(), *line.split()], input=text, cwd=self.folder, env=self.variables, capture_output=True, text=True, timeout=SECONDS)
+        done = subprocess.run(
+            [ctl_binary(), *line.split()],
+            input=text,
+            cwd=self.folder,
+            env=self.variables,
+            capture_output=True,
+            text=True,
+            timeout=SECONDS,
+        )
         assert done.returncode == 0, done.stderr
         return done.stdout
 
@@ -430,8 +441,15 @@ def test_an_ignored_signal_stays_ignored(site, records):
 
 def test_a_report_goes_to_standard_error_if_standard_output_is_full_or_closed(site, records):
     with small_pipe(is_full=True) as (_, full), closed_pipe() as closed:
-        for streams, report in [({"stdout": full}, "2 records"), ({"stdout": closed}, "2 records"), ({"stdout": full, "stderr": full}, "")]:
-            with Proxy(site.node, lambda request: "dHdv" in request or "two" in request) as proxy, Job(site, f"topic produce {records}", proxy.url, **streams) as job:
+        for streams, report in [
+            ({"stdout": full}, "2 records"),
+            ({"stdout": closed}, "2 records"),
+            ({"stdout": full, "stderr": full}, ""),
+        ]:
+            with (
+                Proxy(site.node, lambda request: "dHdv" in request or "two" in request) as proxy,
+                Job(site, f"topic produce {records}", proxy.url, **streams) as job,
+            ):
                 job.type("one\ntwo\n")
                 job.wait(proxy.held.is_set, "it sends the records")
                 job.process.terminate()
@@ -539,7 +557,11 @@ def test_top_restores_the_terminal_at_sigquit(site):
 
 @pytest.mark.parametrize(
     ("line", "shown", "then"),
-    [("top", DASHBOARD, ""), ("topic delete orders", "Type orders to confirm", ""), ("topic delete orders", "Type orders to confirm", "bg")],
+    [
+        ("top", DASHBOARD, ""),
+        ("topic delete orders", "Type orders to confirm", ""),
+        ("topic delete orders", "Type orders to confirm", "bg"),
+    ],
 )
 def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown, then):
     def state():
