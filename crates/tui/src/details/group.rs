@@ -104,8 +104,14 @@ fn worst(detail: &GroupInfo) -> Option<&GroupPartition> {
     detail.partitions.iter().filter(|partition| partition.lag > Some(0)).max_by_key(|partition| partition.lag)
 }
 
-/// Says what holds the group up, if anything does.
+/// Returns the group's condition, and the notes on the records that its lag counts.
 fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> Vec<Paragraph> {
+    let notes = detail.into_iter().flat_map(lag_notes).map(|note| Paragraph::new("", DIM, &note));
+    condition(look, group, detail).into_iter().chain(notes).collect()
+}
+
+/// Says what holds the group up, if anything does.
+fn condition(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> Vec<Paragraph> {
     let said = |mark, marked, text: String| Paragraph::new(mark, marked, &text);
     if let Some(problem) =
         detail.and_then(|it| it.streams.as_ref()?.problem.as_ref()).filter(|_| group.members > 0)
@@ -153,7 +159,6 @@ fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> 
             ));
         }
     }
-    all.extend(detail.into_iter().flat_map(lag_notes).map(|note| said("", DIM, note)));
     all
 }
 

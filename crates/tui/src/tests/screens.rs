@@ -224,6 +224,19 @@ fn a_share_group_shows_its_records_in_flight() {
 }
 
 #[test]
+fn a_group_shows_the_aborted_records_that_its_lag_omits() {
+    let mut state = story::at(View::Groups, story::CATCHING_UP);
+    types(&mut state, "/billing");
+    state.on(Event::Key(Key::Enter));
+    story::stuck(&mut state, story::CATCHING_UP);
+    let mut group = state.data().queries.group("billing").unwrap().clone();
+    group.partitions[0].aborted = Some(50);
+    state.on(Event::QueryFinished(crate::event::QueryResult::Group(Box::new(group))));
+    let text = screen(&state, 120, 36).to_string();
+    assert!(text.contains("The lag omits 50 aborted records (isolation level: unknown)."), "{text}");
+}
+
+#[test]
 fn a_streams_group_shows_its_tasks() {
     let mut state = story::at(View::Groups, story::CATCHING_UP);
     types(&mut state, "/billing");
