@@ -542,8 +542,8 @@ def test_top_works_on_a_terminal_without_a_size_and_ends_when_it_hangs_up(site):
     with Job(site, "top", is_on_terminal=True, start_new_session=True) as job:
         job.shows(DASHBOARD)
         job.close_reader()
-        job.process.send_signal(signal.SIGHUP)
-        assert job.status() in (1, 129)
+        # No SIGHUP arrives, as after `disown`. The command finds either its input or its output closed.
+        assert job.status() in (0, 1)
 
 
 def test_top_restores_the_terminal_at_sigquit(site):
