@@ -164,7 +164,9 @@ def test_avro_with_references_and_logical_types(single, registry, client, run):
     assert list(first["value_decoded"]["data"]) == list(shown)
     assert [path for path, _ in registry.reads].count(f"/schemas/ids/3?subject={topic}-value") == 1
     text = run("topic", "consume", topic).stdout
-    assert '  "order-1" (decoded: Avro schema 2)  {"f0":"é\\u001b[2J\\u009b","f1":' in text and text.replace("\n", "").isprintable()
+    assert (
+        '  "order-1" (decoded: Avro schema 2)  {"f0":"é\\u001b[2J\\u009b","f1":' in text and text.replace("\n", "").isprintable()
+    )
 
 
 def proto_file(name, package, imports, body):
@@ -393,7 +395,9 @@ def test_top_decodes_with_the_contexts_registry(single, client, run, tmp_path):
     with top(single, "--context", "test", HOME=str(tmp_path), XDG_CONFIG_HOME="") as terminal:
         select(terminal, "4", topic)
         terminal.press("r")
-        terminal.wait("decoded: Avro schema 1", '"city": "Oslo"', "not decoded: the schema registry has no schema 99", "63 61 62 63")
+        terminal.wait(
+            "decoded: Avro schema 1", '"city": "Oslo"', "not decoded: the schema registry has no schema 99", "63 61 62 63"
+        )
 
 
 def test_the_registry_of_a_flag_or_variable_overrides_the_contexts(single, registry, client, run, tmp_path):

@@ -104,7 +104,9 @@ def test_values_that_the_leaders_cannot_compare_are_counted_and_can_be_found(clu
 
 def test_a_follower_applies_the_period_and_reports_at_once_what_it_cannot_compare(cluster, topic):
     create(cluster, topic, 1, "retention.ms=-1")
-    with running(cluster, "search", topic, "--field", "n=1", "--since", NOON, "--follow", "--limit", 1, "--format", "%o") as follower:
+    with running(
+        cluster, "search", topic, "--field", "n=1", "--since", NOON, "--follow", "--limit", 1, "--format", "%o"
+    ) as follower:
         send(cluster, topic, [{"value": "plain", "timestamp": NOON}])
         assert follower.stderr.readline().startswith(b"Not compared: 1 record, first at 0:0")
         send(cluster, topic, [{"value": '{"n": 1}', "timestamp": at} for at in (NOON - 1, NOON)])
