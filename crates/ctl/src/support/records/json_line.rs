@@ -15,7 +15,7 @@ use serde_json::value::RawValue;
 use serde_path_to_error::Segment;
 
 use super::checksum;
-use super::parse::{Origin, Parsed};
+use super::parsed::{Origin, Parsed};
 
 /// The most characters of a field's name in an error.
 const MAX_NAME: usize = 60;

@@ -18,6 +18,7 @@ mod fields;
 mod json_line;
 pub(crate) mod lines;
 pub(crate) mod parse;
+pub(crate) mod parsed;
 pub(crate) mod print;
 pub(crate) mod range;
 pub(crate) mod scan;

@@ -7,6 +7,7 @@ use chronik_admin_types::v1::{NewRecord, RecordBytes, RecordHeader};
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 
+use super::parsed::{Origin, Parsed};
 use super::{header, json_line};
 
 /// How lines become records.
@@ -41,37 +42,6 @@ pub enum LineFormat {
     Text,
     /// The line is a record as "topic consume -o json" prints it; only "value" is required
     Json,
-}
-
-/// What a line states about its partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
-    Unplaced,
-    /// The user has chosen it.
-    Named(i32),
-    /// The record was read from this partition of a topic with `count` partitions.
-    Copied {
-        partition: i32,
-        count: Option<i32>,
-    },
-}
-
-impl Origin {
-    pub(crate) fn partition(self) -> Option<i32> {
-        match self {
-            Self::Unplaced => None,
-            Self::Named(partition) | Self::Copied { partition, .. } => Some(partition),
-        }
-    }
-}
-
-/// The contents of a line.
-#[derive(Debug)]
-pub(crate) struct Parsed {
-    pub record: NewRecord,
-    pub origin: Origin,
-    /// `key` or `value`, if the line has its decoded form without a checksum.
-    pub unverified: Option<&'static str>,
 }
 
 pub(crate) struct Parser {

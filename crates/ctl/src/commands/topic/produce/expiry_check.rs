@@ -4,7 +4,7 @@ use chronik_admin_types::v1::DESCRIBE_TOPIC;
 use chronik_common::admin::AdminClient;
 use chronik_util::now_ms;
 
-use super::ProduceArgs;
+use super::args::ProduceArgs;
 use super::report::Failure;
 use crate::support::call::Call;
 use crate::support::confirm::Risk;

@@ -6,11 +6,12 @@ use anyhow::{Result, anyhow, bail};
 use chronik_admin_types::v1::{NewRecord, ProducerInfo, RecordBytes};
 use tokio::time::{Instant, timeout_at};
 
-use super::ProduceArgs;
+use super::args::ProduceArgs;
 use super::placement::Placement;
 use super::report::Failure;
 use crate::support::records::lines::{Lines, Next};
-use crate::support::records::parse::{LineFormat, Origin, Parsed, Parser};
+use crate::support::records::parse::{LineFormat, Parser};
+use crate::support::records::parsed::{Line, Parsed};
 
 /// The most records and bytes of a chunk. A larger record is a chunk of its own.
 const CHUNK_RECORDS: usize = 2_000;
@@ -21,13 +22,6 @@ const SOURCE_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
 const BATCH_OVERHEAD: usize = 61;
 const RECORD_OVERHEAD: usize = 36;
 const HEADER_OVERHEAD: usize = 10;
-
-/// The record of a line.
-pub(super) struct Line {
-    pub number: u64,
-    pub record: NewRecord,
-    pub origin: Origin,
-}
 
 /// Collects the lines of a chunk.
 pub(super) struct Input<'a> {

@@ -6,6 +6,7 @@
 //! Must never: end without saying which lines were written; write an expired record, or join lines that end in CR,
 //! without a confirmation.
 
+mod args;
 mod expiry_check;
 mod input;
 mod order_check;
@@ -17,66 +18,25 @@ use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IsTerminal};
-use std::path::PathBuf;
 use std::pin::pin;
 use std::time::Duration;
 
 use chronik_admin_types::v1::ProducerRequest;
 use chronik_common::admin::command::{CommandError, Report};
-use chronik_partitioner::Partitioner;
 use chronik_util::now_ms;
-use clap::Args;
 
-use crate::support::call::{Call, help_end};
-use crate::support::completion;
-use crate::support::confirm::{ChangeArgs, Risk};
+use crate::support::call::Call;
+use crate::support::confirm::Risk;
 use crate::support::records::lines::Lines;
 use crate::support::records::notify;
-use crate::support::records::parse::{LineArgs, Parser};
+use crate::support::records::parse::Parser;
 use crate::support::records::writer::{Incomplete, Writer};
 
+pub use args::ProduceArgs;
 use expiry_check::ExpiryCheck;
 use input::{Input, check_partition};
-use placement::{Placement, PlacementArgs};
+use placement::Placement;
 use report::{Failure, Produced, describe};
-
-/// The arguments of `topic produce`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "topic produce orders --key order-17 --header source=manual",
-    "topic produce orders --key-separator : --file orders.txt",
-    "topic produce orders-copy --format json < orders.jsonl",
-]))]
-pub struct ProduceArgs {
-    /// Name of the topic
-    #[arg(add = completion::topics())]
-    pub topic: String,
-
-    /// File with one record per line [default: standard input]
-    #[arg(long, value_name = "FILE")]
-    pub file: Option<PathBuf>,
-
-    /// How lines become records.
-    #[command(flatten)]
-    pub lines: LineArgs,
-
-    /// Partitioner of all keys [default: the one that explains the topic's records, or murmur2 if none has a key]
-    #[arg(long, value_name = "NAME", ignore_case = true, value_parser = placement::partitioners())]
-    #[arg(conflicts_with_all = ["partition", "keep_partitions"])]
-    pub partitioner: Option<Partitioner>,
-
-    /// Other ways to choose partitions.
-    #[command(flatten)]
-    pub placement: PlacementArgs,
-
-    /// How long to retry a batch; retries never write a record twice
-    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = chronik_util::input::seconds)]
-    pub timeout: u64,
-
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-}
 
 impl ProduceArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {

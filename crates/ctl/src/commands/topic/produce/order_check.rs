@@ -7,9 +7,8 @@ use std::collections::HashMap;
 
 use twox_hash::XxHash3_64;
 
-use super::input::Line;
 use super::report::Failure;
-use crate::support::records::parse::Origin;
+use crate::support::records::parsed::{Line, Origin};
 
 /// The most keys that are remembered. They take about 50 MiB.
 const MAX_KEYS: usize = 1_500_000;

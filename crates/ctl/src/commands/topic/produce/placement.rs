@@ -10,10 +10,9 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
 use strum::VariantArray;
 
-use super::input::Line;
 use super::order_check::OrderCheck;
 use super::report::Failure;
-use crate::support::records::parse::Origin;
+use crate::support::records::parsed::{Line, Origin};
 use crate::support::records::writer::Chunk;
 
 /// How partitions are chosen.

@@ -7,9 +7,9 @@ use chronik_admin_types::v1::{ADMIN_API_CLIENT, PartitioningRequest, TOPIC_CLIEN
 use chronik_common::admin::AdminError;
 use chronik_partitioner::{Evidence, Partitioner, Partitioning};
 
-use super::input::Line;
 use super::placement::{Need, Placement};
 use super::report::Failure;
+use crate::support::records::parsed::Line;
 use crate::support::records::writer::Writer;
 use crate::support::records::{PAUSE, cause};
 
