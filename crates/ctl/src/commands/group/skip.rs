@@ -24,7 +24,7 @@ pub struct SkipArgs {
     #[arg(value_name = "TOPIC-PARTITION", value_parser = topic_partition, add = completion::partitions())]
     pub partition: Option<(String, i32)>,
 
-    /// Skip all records up to and including this offset; without it, a share group passes over records that wait for a retry [default: only the record that the group receives next]
+    /// Skip all records up to and including this offset; without it, a share group passes over records that wait for a retry [default: only the first uncommitted record]
     #[arg(long, value_name = "OFFSET", requires = "partition")]
     pub through: Option<i64>,
 
