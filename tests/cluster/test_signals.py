@@ -555,15 +555,10 @@ def test_top_restores_the_terminal_at_sigquit(site):
         job.wait(job.is_restored, "the terminal is restored")
 
 
-@pytest.mark.parametrize(
-    ("line", "shown", "then"),
-    [
-        ("top", DASHBOARD, ""),
-        ("topic delete orders", "Type orders to confirm", ""),
-        ("topic delete orders", "Type orders to confirm", "bg"),
-    ],
-)
-def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, shown, then):
+@pytest.mark.parametrize(("line", "then"), [("top", ""), ("topic delete orders", ""), ("topic delete orders", "bg")])
+def test_a_shell_stops_continues_and_kills_a_job(site, tmp_path, line, then):
+    shown = DASHBOARD if line == "top" else "Type orders to confirm"
+
     def state():
         try:
             return pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
