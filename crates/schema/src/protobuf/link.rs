@@ -11,8 +11,8 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt::Display;
 
 use anyhow::{Result, anyhow, bail};
-use prost_reflect::DescriptorPool;
 use prost_reflect::prost_types::{DescriptorProto, FieldDescriptorProto, FileDescriptorProto};
+use prost_reflect::{DescriptorPool, MessageDescriptor};
 
 use super::built_in;
 use super::names::{Symbol, Symbols, View, definitions, enclosing, qualified};
@@ -119,6 +119,15 @@ pub(super) fn in_file(name: &str, cause: impl Display) -> anyhow::Error {
 /// Returns the full name of something in a pool as its file has it.
 pub(super) fn declared_name(full_name: &str) -> &str {
     full_name.split_once(VERSION_MARK).map_or(full_name, |(_, declared)| declared)
+}
+
+/// Returns the message with this declared name from each version of its file.
+pub(super) fn versions(pool: &DescriptorPool, name: &str) -> Vec<MessageDescriptor> {
+    let further = pool.files().filter_map(|file| {
+        let (version, _) = file.package_name().split_once(VERSION_MARK.trim_end_matches('.'))?;
+        pool.get_message_by_name(&format!("{version}{VERSION_MARK}{name}"))
+    });
+    pool.get_message_by_name(name).into_iter().chain(further).collect()
 }
 
 impl Outline {

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 use num_bigint::BigInt;
 use prost_reflect::{Cardinality, DynamicMessage, Kind, MapKey, ReflectMessage, UnknownField, Value};
 
-use super::link::declared_name;
+use super::link::{declared_name, versions};
 use super::names::Definition;
 use super::{built_in, read};
 use crate::json::{Json, Outcome};
@@ -173,11 +173,12 @@ fn any(any: &DynamicMessage, json: &mut Json) -> Outcome {
     if url.is_empty() && bytes.is_empty() {
         return json.object(|_| Ok(()));
     }
-    let descriptor =
-        url.rsplit('/').next().and_then(|name| any.descriptor().parent_pool().get_message_by_name(name));
-    let packed = descriptor
-        .context("the schema does not have the type of an Any")
-        .and_then(|descriptor| read::message(&descriptor, &bytes));
+    let name = url.rsplit('/').next().unwrap_or_default();
+    let packed = match &*versions(any.descriptor().parent_pool(), name) {
+        [] => Err(anyhow!("the schema does not have the type of an Any")),
+        [descriptor] => read::message(descriptor, &bytes),
+        _ => Err(anyhow!("the schema refers to several versions of the type of an Any")),
+    };
     json.object(|json| {
         json.key("@type")?.scalar(&url)?;
         match &packed {

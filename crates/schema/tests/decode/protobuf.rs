@@ -103,6 +103,26 @@ async fn each_file_gets_the_version_that_it_refers_to() {
 }
 
 #[tokio::test]
+async fn an_any_is_decoded_only_if_one_version_has_its_type() {
+    let root = "import 'old.proto'; import 'new.proto'; import 'google/protobuf/any.proto'; \
+                message M { google.protobuf.Any a = 1; }";
+    let mock = registry(&[
+        ("root", root),
+        ("old.proto", "import 'event.proto';"),
+        ("new.proto", "import 'event.proto';"),
+        ("event.proto@old", "message Both { int32 euros = 1; } message Old { int32 n = 1; }"),
+        ("event.proto@new", "message Both { int32 cents = 1; } message New { int32 n = 1; }"),
+    ]);
+    let payload =
+        |url: &str| first_message(&field(1, &[field(1, url.as_bytes()), field(2, &[8, 7])].concat()));
+    for url in ["t/Old", "t/New"] {
+        assert_eq!(mock.decode(1, &payload(url)).await, format!(r#"{{"a":{{"@type":"{url}","n":7}}}}"#));
+    }
+    let both = mock.decode(1, &payload("t/Both")).await;
+    assert!(both.contains(r#""@error":"the schema refers to several versions"#), "{both}");
+}
+
+#[tokio::test]
 async fn a_projects_file_takes_precedence_over_a_built_in_one() {
     let timestamp = "package google.protobuf; message Timestamp { int64 seconds = 1; int32 nanos = 2; }";
     let other = "package google.protobuf; message Timestamp { int32 year = 1; }";
