@@ -100,7 +100,7 @@ def test_few_keys_stop_the_command_only_if_a_kafka_client_has_written_them(clust
     write(cluster, foreign, "consistent", [same])
     for name, code in [(own, 0), (foreign, USAGE)]:
         run(cluster, "produce", name, "--key", same, stdin=b"v")
-        run(cluster, "produce", name, "--key", other, stdin=b"v", code=code)
+        assert b"--partitioner" in run(cluster, "produce", name, "--key", other, stdin=b"v", code=code).stderr
     assert places(cluster, own).keys() == {(key, java[key]) for key in (same, other)}
 
 
@@ -199,15 +199,16 @@ def test_a_copy_does_not_split_keys(cluster, topic):
     assert places(cluster, equal).keys() > places(cluster, topic).keys()
 
 
-def test_a_copy_lets_no_outdated_record_win_in_a_compacted_topic(cluster, topic):
-    create(cluster, topic, 3, COMPACT)
+@pytest.mark.parametrize("partitions", [1, 3])
+def test_a_copy_lets_no_outdated_record_win_in_a_compacted_topic(cluster, topic, partitions):
+    create(cluster, topic, partitions, COMPACT)
     new, old = (
         json.dumps({"key": "k", "value": value, "partition": partition, "partition_count": 2, "timestamp_ms": ms}) + "\n"
         for value, partition, ms in [("new", 0, 2000), ("old", 1, 1000)]
     )
     produce = ("produce", topic, "--format", "json")
-    assert b"line 2 from partition 1 would replace" in run(cluster, *produce, stdin=(new + old).encode(), code=USAGE).stderr
-    run(cluster, *produce, "--yes", "--dry-run", stdin=(new + old).encode())
+    for flags, code in [((), USAGE), (("--yes", "--dry-run"), 0)]:
+        assert b"line 2 from partition 1 replaces" in run(cluster, *produce, *flags, stdin=(new + old).encode(), code=code).stderr
     run(cluster, *produce, stdin=(old + new).encode())
     assert list(places(cluster, topic).values()) == ["new"]
 

@@ -266,6 +266,19 @@ def test_aborted_records_are_a_loss_only_for_a_group_that_receives_them(nodes, t
     assert until(groups_with_event, "the event", SECONDS, 0.3) == [f"group {history.group(UNCOMMITTED)}"]
 
 
+def test_records_behind_an_open_transaction_count_as_expiring(nodes, topic):
+    hour_ms = 3_600_000
+    history = History(nodes, topic, config={"retention.ms": 10 * hour_ms})
+    history.now_ms -= 9 * hour_ms
+    history.write(1)
+    history.write(1, "a", "committed")
+    history.write(20)
+    history.move(UNKNOWN, 1, "--yes")
+    assert until(lambda: history.position(UNKNOWN).get("expiring"), "the records expire", SECONDS, 0.3)["records"] > 0
+    assert history.position(UNKNOWN)["held"] == 21
+    history.finish("a")
+
+
 def test_health_warns_of_expiring_records_only_if_a_group_receives_them(nodes, topic):
     hour_ms = 3_600_000
     history = History(nodes, topic, config={"retention.ms": 10 * hour_ms})

@@ -40,6 +40,7 @@ FAULTS = [
     ("NodeImpaired", "chronik_node_impaired", ZERO, ONE),
     ("LoginsFail", 'chronik_health_finding code="certificate_expired"', ZERO, ONE),
     ("ClientsAffected", 'chronik_health_finding code="stuck_groups"', ZERO, ONE),
+    ("ClientsAffected", 'chronik_health_finding code="long_transactions"', ZERO, ONE),
     ("FaultToleranceReduced", 'chronik_health_finding code="rack_tolerance_reduced"', ZERO, ONE),
     ("TaskFailing", 'chronik_health_finding code="task_failing"', ZERO, ONE),
     ("NodeOverloaded", "chronik_produce_overdue_batches", ZERO, ONE),

@@ -211,7 +211,7 @@ groups:
           next: "chronikctl health"
 
       - alert: ChronikClientsAffected
-        expr: max by (code) (chronik_health_finding{code=~"listener_missing|token_keys_stale|certificate_unusable|stuck_groups|share_window_blocked|dead_letters_failing|limit_reached"}) > 0
+        expr: max by (code) (chronik_health_finding{code=~"listener_missing|token_keys_stale|certificate_unusable|stuck_groups|long_transactions|share_window_blocked|dead_letters_failing|limit_reached"}) > 0
         for: 10m
         labels:
           severity: warning

@@ -7,9 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Result, anyhow, bail};
+use chronik_admin_types::v1::IsolationLevel::{ReadCommitted, ReadUncommitted};
 use chronik_admin_types::v1::{
-    DESCRIBE_GROUP, GroupInfo, PartitionOffsets, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
-    RecordPage, RecordView, SkippedOffsets,
+    DESCRIBE_GROUP, GroupInfo, IsolationLevel, PartitionOffsets, ReadRecordsRequest, RecordOffsets,
+    RecordOffsetsRequest, RecordPage, RecordView, SkippedOffsets,
 };
 use chronik_common::admin::{AdminClient, AdminError, stuck_partition};
 use chronik_schema::Decoder;
@@ -58,10 +59,10 @@ pub(crate) async fn seek(
 ) -> Result<SeekResult<RecordView>> {
     match seek {
         Seek::Topic(topic) => newest_of_topic(source, &topic).await,
-        Seek::Partition(name, at) => Log::open(source, name).await?.seek(at).await,
+        Seek::Partition(name, at) => Log::open(source, name, ReadCommitted).await?.seek(at).await,
         Seek::Group(group, name) => at_committed_offset(source, &group, name).await,
         Seek::Matching(name, at, conditions) => {
-            search(Log::open(source, name).await?, at, &conditions, decoder).await
+            search(Log::open(source, name, ReadCommitted).await?, at, &conditions, decoder).await
         }
     }
 }
@@ -129,8 +130,18 @@ async fn at_committed_offset(
     let name = PartitionName { topic: chosen.topic.clone(), partition: chosen.partition };
     let is_stuck = Some(chosen) == stuck_partition(&detail);
     let window_start = detail.window_start(&chosen.topic, chosen.partition).filter(|_| is_stuck);
-    let (mut log, offset) = (Log::open(source, name).await?, window_start.unwrap_or(chosen.committed));
+    let offset = window_start.unwrap_or(chosen.committed);
+    let mut log = Log::open(source, name.clone(), detail.isolation_level.unwrap_or(ReadCommitted)).await?;
     let next = log.first_in(offset..log.offsets.end).await?;
+    if detail.isolation_level.is_none() && chosen.aborted.or(chosen.held).is_some() {
+        let mut uncommitted = Log::open(source, name, ReadUncommitted).await?;
+        let end = next.as_ref().map_or(uncommitted.offsets.end, |record| record.offset);
+        if let Some(RecordView { offset, .. }) = uncommitted.first_in(offset..end).await? {
+            log.notes.push(format!(
+                "The group's isolation level is unknown. With read_uncommitted, its next record is at offset {offset}."
+            ));
+        }
+    }
     let committed = format!("Offset {offset}, which group {group} has committed,");
     let note = match &next {
         Some(record) if Some(record.offset) == window_start => {
@@ -165,6 +176,7 @@ pub(super) struct Log<'a, S> {
     source: &'a S,
     pub name: PartitionName,
     topic_id: String,
+    isolation: IsolationLevel,
     pub offsets: Range<i64>,
     pub high_watermark: i64,
     pub notes: Vec<String>,
@@ -178,6 +190,7 @@ impl<'a, S: Source> Log<'a, S> {
             source,
             name: PartitionName { topic: topic.to_owned(), partition: offsets.partition },
             topic_id: topic_id.to_owned(),
+            isolation: ReadCommitted,
             offsets: offsets.log_start_offset..offsets.end_offset,
             high_watermark: offsets.high_watermark,
             notes: Vec::new(),
@@ -185,14 +198,15 @@ impl<'a, S: Source> Log<'a, S> {
         }
     }
 
-    async fn open(source: &'a S, name: PartitionName) -> Result<Self> {
-        let request = RecordOffsetsRequest { partitions: vec![name.partition], ..Default::default() };
+    async fn open(source: &'a S, name: PartitionName, isolation: IsolationLevel) -> Result<Self> {
+        let request =
+            RecordOffsetsRequest { partitions: vec![name.partition], isolation, ..Default::default() };
         let all = source.offsets(&name.topic, request).await?;
         let Some(offsets) = all.partitions.first() else {
             let reason = all.unavailable.first().map_or("its leader did not respond", |one| &one.reason);
             bail!("{name} is unavailable: {reason}");
         };
-        Ok(Self::new(source, &name.topic, &all.topic_id, *offsets))
+        Ok(Self { isolation, ..Self::new(source, &name.topic, &all.topic_id, *offsets) })
     }
 
     pub(super) fn found(mut self, record: Option<RecordView>) -> SeekResult<RecordView> {
@@ -242,6 +256,7 @@ impl<'a, S: Source> Log<'a, S> {
             offset: range.start,
             end_offset: Some(range.end),
             max_records,
+            isolation: self.isolation,
             topic_id: Some(self.topic_id.clone()),
             ..Default::default()
         };
@@ -306,6 +321,9 @@ mod tests {
         partitions: Vec<Vec<(i64, i64)>>,
         offsets: Range<i64>,
         committed: i64,
+        /// The offset of an aborted record, and the group's level.
+        aborted: Option<i64>,
+        isolation: Option<IsolationLevel>,
         calls: Cell<usize>,
     }
 
@@ -336,7 +354,8 @@ mod tests {
             let range = request.offset..request.end_offset.unwrap().min(request.offset + 1000);
             let records = self.partitions[request.partition as usize]
                 .iter()
-                .filter(|(offset, _)| range.contains(offset));
+                .filter(|(offset, _)| range.contains(offset))
+                .filter(|(offset, _)| request.isolation == ReadUncommitted || Some(*offset) != self.aborted);
             let limit = request.max_records.map_or(usize::MAX, |limit| limit as usize);
             // A record without a timestamp is not JSON.
             let value = |ms: i64| if ms < 0 { "text".to_owned() } else { format!(r#"{{"ms":{ms}}}"#) };
@@ -354,9 +373,13 @@ mod tests {
         }
 
         async fn committed(&self, _: &str) -> Result<GroupInfo> {
-            let partition = |index, lag| serde_json::json!({ "topic": "t", "partition": index, "committed": self.committed, "lag": lag });
+            let partition = |index, lag| {
+                serde_json::json!({
+                    "topic": "t", "partition": index, "committed": self.committed, "lag": lag, "aborted": self.aborted.map(|_| 1),
+                })
+            };
             let group = serde_json::json!({
-                "group": "g", "state": "Stable", "coordinator": 1, "members": 1, "stuck_on": "t-1",
+                "group": "g", "state": "Stable", "coordinator": 1, "members": 1, "stuck_on": "t-1", "isolation_level": self.isolation,
                 "members_detail": [], "partitions": [partition(0, 900), partition(1, 5)],
             });
             Ok(serde_json::from_value(group).unwrap())
@@ -433,6 +456,28 @@ mod tests {
         let found = topic.seek(Seek::Topic("t".into())).unwrap();
         assert_eq!(found.record.unwrap().timestamp_ms, 999);
         assert!(topic.calls.get() < 60, "{}", topic.calls.get());
+    }
+
+    #[test]
+    fn a_group_shows_an_aborted_record_only_if_it_receives_it() {
+        for (isolation, shown, note) in [
+            (Some(ReadUncommitted), 12, "is stuck at this record"),
+            (Some(ReadCommitted), 15, "This is the next one"),
+            (None, 15, "With read_uncommitted, its next record is at offset 12"),
+        ] {
+            let partitions = vec![vec![], vec![(12, 0), (15, 0)]];
+            let topic = Topic {
+                partitions,
+                offsets: 10..20,
+                committed: 12,
+                aborted: Some(12),
+                isolation,
+                ..Default::default()
+            };
+            let found = topic.seek(Seek::Group("g".into(), None)).unwrap();
+            assert_eq!(found.record.unwrap().offset, shown);
+            assert!(found.notes.last().unwrap().contains(note), "{:?}", found.notes);
+        }
     }
 
     #[test]

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 
 use twox_hash::XxHash3_64;
 
-use super::report::Failure;
 use crate::support::records::parsed::{Line, Origin};
 
 /// The most keys that are remembered. They take about 50 MiB.
@@ -20,26 +19,21 @@ pub(super) struct OrderCheck {
 }
 
 impl OrderCheck {
-    /// Rejects a line that follows a newer record of its key from another partition.
-    pub(super) fn check(&mut self, key: &[u8], line: &Line) -> Result<(), Failure> {
-        let (Origin::Copied { partition, .. }, Some(timestamp_ms)) = (line.origin, line.record.timestamp_ms)
-        else {
-            return Ok(());
-        };
-        let hash = XxHash3_64::oneshot(key);
+    /// Describes the conflict if a line follows a newer record of its key from another partition.
+    pub(super) fn conflict(&mut self, line: &Line) -> Option<String> {
+        let Origin::Copied { partition, count: None | Some(2..) } = line.origin else { return None };
+        let (hash, timestamp_ms) =
+            (XxHash3_64::oneshot(line.record.key.as_deref()?), line.record.timestamp_ms?);
         if self.is_full() && !self.last.contains_key(&hash) {
-            return Ok(());
+            return None;
         }
-        match self.last.insert(hash, (partition, timestamp_ms)) {
-            Some((other, newer_ms)) if other != partition && newer_ms > timestamp_ms => {
-                Err(Failure::not_confirmed(format!(
-                    "line {} from partition {partition} would replace a newer record of its key from partition {other}; \
-                     sort the lines by timestamp_ms and copy them again, or pass --yes",
-                    line.number
-                )))
-            }
-            _ => Ok(()),
-        }
+        let (other, other_ms) = self.last.insert(hash, (partition, timestamp_ms))?;
+        (other != partition && other_ms > timestamp_ms).then(|| {
+            format!(
+                "line {} from partition {partition} replaces a newer record of its key from partition {other}",
+                line.number
+            )
+        })
     }
 
     /// Whether further keys are not checked.

@@ -66,8 +66,11 @@ pub(super) struct Placement<'a> {
     topic: &'a ProducerInfo,
     /// `None` until it has been requested.
     partitioning: Option<Partitioning>,
-    /// Present if the topic is compacted, and the user has not accepted every order.
+    /// Whether `murmur2` places the keys on which the candidates differ.
+    prefers_default: bool,
+    /// Present if the topic is compacted, until the user has been warned of the order.
     order: Option<OrderCheck>,
+    is_confirmed: bool,
     /// Selects the partition of records without a key. As in the Java client, it changes with every batch.
     sticky: u64,
     /// Messages for the user, and how many of them have been shown.
@@ -89,7 +92,9 @@ impl<'a> Placement<'a> {
             chosen,
             topic,
             partitioning: None,
-            order: (topic.requires_keys && !is_confirmed).then(OrderCheck::default),
+            prefers_default: false,
+            order: (topic.requires_keys && !args.keep_partitions).then(OrderCheck::default),
+            is_confirmed,
             sticky: seed,
             notes: Vec::new(),
             shown: 0,
@@ -120,10 +125,12 @@ impl<'a> Placement<'a> {
         if let Some(chosen) = self.chosen {
             partitioning.candidates = vec![chosen];
         } else if partitioning.evidence == Evidence::NoKeys
-            && let Some(count) = lines.iter().find_map(|line| self.other_count(line))
-            && let Some(first) = source_sample(lines, Some(count)).recognise(count).candidates.first()
+            && let Some(count @ 2..) = lines.iter().find_map(|line| self.other_count(line))
+            && let candidates = source_sample(lines, Some(count)).recognise(count).candidates
+            && !candidates.is_empty()
         {
-            partitioning.candidates = vec![*first];
+            self.prefers_default = candidates.contains(&Partitioner::Murmur2);
+            partitioning.candidates = candidates;
         } else if let [only] = partitioning.candidates[..]
             && only != Partitioner::Murmur2
             && !partitioning.is_conclusive()
@@ -135,6 +142,11 @@ impl<'a> Placement<'a> {
             ));
         }
         self.partitioning = Some(partitioning);
+    }
+
+    /// Lets `murmur2` place the keys on which the candidates differ, with a warning.
+    pub(super) fn prefer_default(&mut self) {
+        self.prefers_default = true;
     }
 
     /// Goes on as if the topic had no keys, with a warning.
@@ -169,7 +181,11 @@ impl<'a> Placement<'a> {
             records.push(record);
         };
         for line in lines {
-            let partition = match self.rule(&line) {
+            let rule = self.rule(&line);
+            if !matches!(rule, Rule::Kept(..)) {
+                self.check_order(&line)?;
+            }
+            let partition = match rule {
                 Rule::Any => (self.sticky % count.max(1) as u64) as i32,
                 Rule::Fixed(partition) => partition,
                 Rule::Kept(key, partition) => self.check_kept(key, partition, line.number)?,
@@ -180,9 +196,6 @@ impl<'a> Placement<'a> {
                             self.note(EARLIER_NOTE.into());
                             add(earlier, line.number, line.record.clone());
                         }
-                    }
-                    if let Some(order) = &mut self.order {
-                        order.check(key, &line)?;
                     }
                     self.note_other_count(&line);
                     partition
@@ -234,12 +247,31 @@ impl<'a> Placement<'a> {
         self.topic.requires_keys && record.value.is_none()
     }
 
-    fn by_key(&self, key: &[u8], line: u64) -> Result<i32, Failure> {
+    fn check_order(&mut self, line: &Line) -> Result<(), Failure> {
+        let Some(conflict) = self.order.as_mut().and_then(|order| order.conflict(line)) else {
+            return Ok(());
+        };
+        let remedy = "sort the lines by timestamp_ms and copy them again";
+        if !self.is_confirmed {
+            return Err(Failure::not_confirmed(format!("{conflict}; {remedy}, or pass --yes")));
+        }
+        self.order = None;
+        self.note(format!(
+            "Warning: {conflict}, and so may later lines. To keep the newer records, {remedy}."
+        ));
+        Ok(())
+    }
+
+    fn by_key(&mut self, key: &[u8], line: u64) -> Result<i32, Failure> {
         let count = self.topic.partition_count;
         let candidates = match (self.chosen, &self.partitioning) {
             (Some(chosen), _) => return Ok(chosen.partition(key, count)),
             (None, Some(found)) => match found.partition(key, count) {
                 Some(partition) => return Ok(partition),
+                None if self.prefers_default => {
+                    self.note(DEFAULT_NOTE.into());
+                    return Ok(Partitioner::Murmur2.partition(key, count));
+                }
                 None => &found.candidates[..],
             },
             (None, None) => &[],
@@ -321,6 +353,7 @@ impl<'a> Placement<'a> {
 }
 
 const EARLIER_NOTE: &str = "Some keys date from a smaller partition count, so tombstones also go to the partitions that their keys had then.";
+const DEFAULT_NOTE: &str = "Warning: the keys so far fit several partitioners. Where these differ, keys are placed with murmur2, as Java does it; --partitioner selects another one.";
 const UNCHECKED_ORDER_NOTE: &str = "Warning: the keys are too many to check them all. An older record may replace a newer one from another partition.";
 const COPY_REMEDY: &str = "Pass --repartition to place the keys anew, or --keep-partitions";
 
@@ -410,6 +443,20 @@ mod tests {
                 expected
             );
         }
+    }
+
+    #[test]
+    fn a_copy_warns_if_its_first_keys_do_not_reveal_the_partitioner() {
+        let agree = |key: &Vec<u8>, count| Crc32.partition(key, count) == Murmur2.partition(key, count);
+        let key = (0..KEYS).map(key).find(|key| agree(key, 2) && !agree(key, 6)).unwrap();
+        let record = NewRecord { key: Some(key[..].into()), ..NewRecord::default() };
+        let lines = vec![Line { number: 1, record, origin: copied(Crc32, 2, true)(&key) }];
+        let (args, topic) =
+            (PlacementArgs::default(), ProducerInfo { partition_count: 6, ..ProducerInfo::default() });
+        let mut placement = Placement::new(&args, None, &topic, false, 0);
+        placement.learn(Sample::default().recognise(6), &lines);
+        assert!(placement.place(lines).unwrap().contains_key(&Murmur2.partition(&key, 6)));
+        assert_eq!(placement.new_notes()[0], DEFAULT_NOTE);
     }
 
     #[test]

@@ -27,7 +27,12 @@ pub(super) async fn learn(
     let began = Instant::now();
     loop {
         match writer.client.partitioning(writer.topic, &request).await {
-            Ok(found) => placement.learn(narrow(writer, found).await, lines),
+            Ok(found) => {
+                if may_be_own_keys(writer, &found).await {
+                    placement.prefer_default();
+                }
+                placement.learn(found, lines);
+            }
             Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => {
                 placement.proceed_unsampled("the node runs an older version", lines);
             }
@@ -44,15 +49,9 @@ pub(super) async fn learn(
 
 /// The first keys that this command writes to a new topic often fit other partitioners too. That must not stop the next
 /// command, unless a Kafka client writes to the topic as well.
-async fn narrow(writer: &Writer<'_>, mut found: Partitioning) -> Partitioning {
+async fn may_be_own_keys(writer: &Writer<'_>, found: &Partitioning) -> bool {
     let is_ambiguous = found.evidence == Evidence::FewKeys && found.candidates.len() > 1;
-    if is_ambiguous
-        && found.candidates.contains(&Partitioner::Murmur2)
-        && has_only_admin_writers(writer).await
-    {
-        found.candidates = vec![Partitioner::Murmur2];
-    }
-    found
+    is_ambiguous && found.candidates.contains(&Partitioner::Murmur2) && has_only_admin_writers(writer).await
 }
 
 async fn has_only_admin_writers(writer: &Writer<'_>) -> bool {

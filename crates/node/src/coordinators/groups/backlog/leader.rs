@@ -118,7 +118,8 @@ impl ConsumerGroups {
             let records = counter.records(from..end, read_committed);
             let readable_end = if read_committed { log.last_stable_offset } else { end };
             let readable = first.filter(|first| first.offset < readable_end);
-            let expiring = readable.and_then(|first| {
+            // Retention also deletes the records that an open transaction holds back.
+            let expiring = first.and_then(|first| {
                 let found = self.expiring(&log.partition, first)?;
                 let offsets = first.offset..first.offset.saturating_add(found.records).min(end);
                 Some(ExpiringRecords { records: counter.records(offsets, read_committed), ..found })
