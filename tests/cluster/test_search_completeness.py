@@ -34,7 +34,8 @@ def test_a_period_is_found_among_records_from_fast_and_slow_clocks(cluster, topi
     for end in (3, 2050, 3900):
         assert numbers("consume", "--until", NOON + end, "--last", 3) == [n for n, at in enumerate(times) if at < NOON + end][-3:]
 
-    found, summary = search(cluster, topic, "--text", " ", "--since", NOON + 7999)
+    assert numbers("consume", "--since", NOON + 7999, "--limit", 2) == [5, 6]
+    found, summary = search(cluster, topic, "--text", " ", "--since", NOON + 7999, "--until", NOON + 9001)
     assert [one["offset"] for one in found] == [5, 7999]
     assert summary["scanned_records"] <= 200, "batches before the period are not decompressed"
 
@@ -58,7 +59,7 @@ def test_a_key_is_found_in_any_partition(cluster, topic):
 
 def test_an_open_transaction_matters_only_if_it_holds_back_a_match(cluster, topic):
     create(cluster, topic)
-    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic})
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": topic, "transaction.timeout.ms": 600_000})
     producer.init_transactions(SECONDS)
     producer.begin_transaction()
     producer.produce(topic, '{"n": 1}')
@@ -102,15 +103,15 @@ def test_values_that_the_leaders_cannot_compare_are_counted_and_can_be_found(clu
     assert [one["offset"] for one in search(cluster, topic, "--undecodable", "--until-offset", 5)[0]] == [1, 4]
 
 
-def test_a_follower_applies_the_period_and_reports_at_once_what_it_cannot_compare(cluster, topic):
+def test_a_follower_shows_late_records_and_reports_at_once_what_it_cannot_compare(cluster, topic):
     create(cluster, topic, 1, "retention.ms=-1")
     with running(
         cluster, "search", topic, "--field", "n=1", "--since", NOON, "--follow", "--limit", 1, "--format", "%o"
     ) as follower:
         send(cluster, topic, [{"value": "plain", "timestamp": NOON}])
         assert follower.stderr.readline().startswith(b"Not compared: 1 record, first at 0:0")
-        send(cluster, topic, [{"value": '{"n": 1}', "timestamp": at} for at in (NOON - 1, NOON)])
-        assert (follower.stdout.read(), follower.wait(SECONDS)) == (b"2", INCOMPLETE)
+        send(cluster, topic, [{"value": '{"n": 1}', "timestamp": NOON - 1}])
+        assert (follower.wait(SECONDS), follower.stdout.read()) == (INCOMPLETE, b"1")
 
 
 def test_a_search_is_complete_before_an_upgrade_is(topic):

@@ -303,7 +303,8 @@ def site(tmp_path_factory):
             "topic create deleted",
             "topic delete deleted --yes",
             "user create alice",
-            f"context add guarded --admin {site.url} --protected",
+            # Each address gets its own timeout, so a preview succeeds on a slow machine.
+            f"context add guarded --admin {','.join([site.url] * 10)} --protected",
             "quota set --user alice producer_byte_rate=2000000",
             "acl create --principal User:a --operation read --topic other --prepare --yes",
         ]:

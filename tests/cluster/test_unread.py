@@ -18,7 +18,7 @@ import pytest
 import s3
 import transactional
 import wire
-from confluent_kafka import Consumer, KafkaError
+from confluent_kafka import Consumer, KafkaError, TopicPartition
 from members import QUICK
 from waiting import until
 
@@ -191,9 +191,13 @@ def check_reads(history, now, level):
     since_text, until_text = (
         datetime.datetime.fromtimestamp(ms // 1000, datetime.UTC).isoformat() for ms in (since, until_ms + 1000)
     )
+    with contextlib.closing(
+        Consumer({"bootstrap.servers": history.nodes.bootstrap, "group.id": "lookup", "isolation.level": level})
+    ) as consumer:
+        (start,) = consumer.offsets_for_times([TopicPartition(history.topic, 0, since)], SECONDS)
     periods = [
         ([], lambda it: True),
-        (["--since", since_text], lambda it: since <= it.timestamp),
+        (["--since", since_text], lambda it: 0 <= start.offset <= it.offset),
         (["--since", since_text, "--until", until_text], lambda it: since <= it.timestamp <= until_ms),
     ]
     key = history.random.choice(now[level]).key

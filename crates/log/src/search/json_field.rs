@@ -38,23 +38,28 @@ impl FieldMatcher {
 
     /// Whether `value` is JSON with this field.
     pub(super) fn matches(&self, value: &[u8]) -> bool {
-        self.may_match(value) && self.compare(value) == Some(true)
+        self.may_match(value) && without_prefix(value).and_then(|json| self.find(json)) == Some(true)
     }
 
     /// Like [`Self::matches`], but returns `None` unless `value` is a valid JSON object or array. A short binary
     /// value can look like a JSON number or string.
     pub(super) fn compare(&self, value: &[u8]) -> Option<bool> {
-        let json = match value.first()? {
-            0 => value.get(SCHEMA_PREFIX_LEN..)?,
-            _ => value,
-        };
+        self.find(without_prefix(value).filter(|json| str::from_utf8(json).is_ok())?)
+    }
+
+    /// Validates only those strings that it compares.
+    fn find(&self, json: &[u8]) -> Option<bool> {
         if !self.path.is_empty() && !matches!(json.trim_ascii_start().first()?, b'{' | b'[') {
             return None;
         }
-        let mut parser = serde_json::Deserializer::from_str(str::from_utf8(json).ok()?);
+        let mut parser = serde_json::Deserializer::from_slice(json);
         let found = Descent { field: self, path: &self.path }.deserialize(&mut parser).ok()?;
         parser.end().ok().map(|()| found)
     }
+}
+
+fn without_prefix(value: &[u8]) -> Option<&[u8]> {
+    if *value.first()? == 0 { value.get(SCHEMA_PREFIX_LEN..) } else { Some(value) }
 }
 
 /// Looks for the rest of the field's path in a JSON value.
@@ -167,6 +172,13 @@ impl Visitor<'_> for NameIs<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn invalid_utf8_in_another_field_hides_no_match() {
+        let matcher = FieldMatcher::new(&JsonField { path: vec!["id".into()], value: "42".into() });
+        let value = b"{\"id\": 42, \"name\": \"M\xfcller\"}";
+        assert_eq!((matcher.matches(value), matcher.compare(value)), (true, None));
+    }
 
     #[test]
     fn fields_are_compared_by_value() {

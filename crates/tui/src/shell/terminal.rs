@@ -5,9 +5,9 @@
 use std::io::{self, Write};
 use std::mem::ManuallyDrop;
 use std::panic;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
+use std::sync::{Arc, Mutex};
 
 use chronik_common::process::job::{JobControl, JobSignal, is_in_foreground};
 use chronik_common::process::signals;
@@ -187,6 +187,9 @@ fn set_raw_mode() -> io::Result<()> {
 
 /// Restores the terminal, unless that has been done. The steps fail only if the terminal is gone.
 fn restore() {
+    // A second caller waits for the first, because it may end the process.
+    static RESTORING: Mutex<()> = Mutex::new(());
+    let _restoring = RESTORING.lock();
     if IS_TAKEN.swap(false, SeqCst) {
         // This comes first, because it works even if the terminal takes no more output. In the background, it would stop
         // the process, and the modes are the shell's.

@@ -19,7 +19,9 @@ pub struct RangeArgs {
     #[arg(long, group = "start", value_parser = value_parser!(i64).range(0..))]
     pub offset: Option<i64>,
 
-    /// Read only records with a timestamp at or after this time, such as 10m or "2026-11-28 08:00"
+    /// Start at the first record at or after this time, such as 10m or "2026-11-28 08:00"
+    ///
+    /// With --until, records with an earlier timestamp are left out too.
     #[arg(long, group = "start", value_name = "TIME", value_parser = time::parse)]
     since: Option<Time>,
 

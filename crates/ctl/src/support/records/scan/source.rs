@@ -66,7 +66,8 @@ impl Source {
             topic: topic.to_owned(),
             topic_id: None,
             isolation: range.isolation.into(),
-            since_ms: range.since(),
+            // Without an end, `--since` only selects the start, so that a copy or a follower misses no late record.
+            since_ms: range.since().filter(|_| range.until().is_some()),
             until_ms: range.until(),
             has_extended_reads: false,
         }
