@@ -16,7 +16,18 @@ use crate::{acl_check, filter};
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
-        Route::read(&LIST_ACLS, async |call, ()| Ok(call.access.list_acls(filter::read(&call)?))),
+        Route::read(&LIST_ACLS, async |call, ()| {
+            let (filter, cursor) = filter::read_with_cursor(&call)?;
+            let after = cursor.map(|cursor| {
+                AclEntry::from_cursor(&cursor).ok_or_else(|| {
+                    ApiError::bad_request(
+                        "the cursor is invalid",
+                        "pass the next_cursor of an earlier response",
+                    )
+                })
+            });
+            Ok(call.access.list_acls(filter, after.transpose()?))
+        }),
         Route::read(&CHECK_ACLS, async |call, ()| acl_check::check(&call)),
         Route::change(&CREATE_ACLS, async |call, (), mut request| {
             for entry in &mut request.acls {

@@ -46,6 +46,8 @@ pub struct Search {
     tails: HashMap<PartitionKey, Vec<InTail>>,
     /// The names of the tails that were read; `None` before the first listing.
     read: Option<HashSet<String>>,
+    /// Whether a refresh has not finished, so that `tails` may have runs of objects that are not in `read`.
+    is_unfinished: bool,
     /// The names of the tails whose footer is corrupt. Each refresh reads them again.
     corrupt: Vec<String>,
     /// The names of the indexes that were read.
@@ -100,13 +102,23 @@ impl Search {
     /// Nothing is known yet.
     pub fn new(store: Store, cluster: &str) -> Self {
         let (tails, corrupt, indexes, bounds) = Default::default();
-        Self { store, cluster: cluster.to_owned(), at_ms: None, tails, read: None, corrupt, indexes, bounds }
+        Self {
+            store,
+            cluster: cluster.to_owned(),
+            at_ms: None,
+            tails,
+            read: None,
+            is_unfinished: false,
+            corrupt,
+            indexes,
+            bounds,
+        }
     }
 
     /// Reads the tails that were written since, and forgets those that are gone. Only the records that are `wanted` are remembered,
     /// by topic and partition.
     pub async fn refresh(&mut self, wanted: impl Fn(Uuid, i32) -> bool) -> Result<(), StoreError> {
-        let Self { store, cluster, at_ms, tails, read, corrupt, indexes, bounds } = self;
+        let Self { store, cluster, at_ms, tails, read, is_unfinished, corrupt, indexes, bounds } = self;
         let all = store.list(&names::tail_folder(cluster)).await?;
         let mut listed: HashSet<String> = all.iter().map(|object| object.name.clone()).collect();
         let new: Vec<_> = all
@@ -116,8 +128,11 @@ impl Search {
         let was_swept = read
             .as_ref()
             .is_none_or(|read| read.is_empty() && !listed.is_empty() || !read.is_subset(&listed));
-        for runs in tails.values_mut() {
-            runs.retain(|(object, ..)| listed.contains(&object.name));
+        // This visits every run of every partition, so it is left out while no tail is gone.
+        if std::mem::replace(is_unfinished, true) || was_swept {
+            for runs in tails.values_mut() {
+                runs.retain(|(object, ..)| listed.contains(&object.name));
+            }
         }
         let mut add = |history: &History| bounds.entry(history.key()).or_default().add(history, *at_ms);
         let mut unread = new.len();
@@ -151,7 +166,7 @@ impl Search {
         for name in corrupt {
             listed.remove(name);
         }
-        *read = Some(listed);
+        (*read, *is_unfinished) = (Some(listed), false);
         Ok(())
     }
 

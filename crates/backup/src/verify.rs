@@ -2,26 +2,28 @@
 //!
 //! Must never: change anything in the store.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::{ArchiveUnavailable, NoArchive};
 use chronik_admin_types::v1::{ArchivedCluster, ArchivedClusters, LogVerification, MetadataVerification};
 use futures::FutureExt;
+use futures::future::join_all;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::Archive;
 use super::live_log::{ArchivedOffsets, LeaderLog};
 use chronik_archive::compare::LiveLog;
-use chronik_archive::search::{ArchivedLog, Copies, Extent, Search};
+use chronik_archive::search::{Copies, Extent, Search};
 use chronik_archive::shared_task::{SharedTask, begin};
 use chronik_archive::verify::{
     ClusterSummary, MetadataReadBack, ReadBack, clusters, read_back, read_back_metadata,
 };
 use chronik_archive::{Store, StoreError};
-use chronik_metadata::{Restoring, is_tiered};
+use chronik_metadata::{MetadataImage, Restoring, Topic, is_tiered};
 use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, partition_named, unavailable};
 use chronik_raft::GroupId;
@@ -32,18 +34,36 @@ const REMEMBERED: Duration = Duration::from_mins(1);
 const RESPONDS_WITHIN: Duration = Duration::from_secs(4);
 /// The most steps that continue between requests. Each holds an object in memory.
 const MAX_STEPS: usize = 4;
+/// The most partitions that share one listing of the tails.
+const MAX_PARTITIONS_PER_STEP: usize = 200;
+/// How long a step waits for the leaders of its further partitions.
+const FURTHER_LEADERS_TIMEOUT: Duration = Duration::from_millis(500);
+/// For how long a step begins further partitions.
+const BEGINS_PARTITIONS_FOR: Duration = Duration::from_secs(1);
+/// For how many partitions of the following topics the tails are read in advance.
+const PARTITIONS_AHEAD: usize = 2_000;
 
-/// The steps whose result no client has received, by topic, partition and offset, with the time of the last
+/// The steps whose result no client has received, by topic, partitions and offset, with the time of the last
 /// request.
 pub(super) type Steps =
-    HashMap<(String, i32, i64), (SharedTask<Result<LogVerification, ServiceError>>, Instant)>;
+    HashMap<(String, Range<i32>, i64), (SharedTask<Result<LogVerification, ServiceError>>, Instant)>;
 
-/// The tails of the topic that was verified last.
+/// The tails of the topic that was verified last, and perhaps of those that follow it.
 pub(super) struct Verified {
     timeline: String,
-    topic: Uuid,
+    topics: HashSet<Uuid>,
     search: Search,
     used: Instant,
+}
+
+/// The offsets that the archive must have of a partition, and the log to compare it with. They must be known before the tails
+/// are listed: these records were uploaded before the listing, so it must have them.
+#[derive(Default)]
+struct Expectation<'c> {
+    offsets: ArchivedOffsets,
+    group: Option<GroupId>,
+    leader: Option<LeaderLog<'c>>,
+    leader_error: Option<String>,
 }
 
 impl Archive {
@@ -60,22 +80,22 @@ impl Archive {
     pub async fn verify_step(
         self: Arc<Self>,
         topic: String,
-        partition: i32,
+        partitions: Range<i32>,
         from: i64,
         caller: &Caller,
     ) -> Result<LogVerification, ServiceError> {
-        let (key, archive) = ((topic.clone(), partition, from), self.clone());
+        let (key, archive) = ((topic.clone(), partitions.clone(), from), self.clone());
         let step = {
             let mut steps = self.verifying.lock();
             let running = steps.remove(&key).map(|(step, _)| step);
             let caller = caller.clone();
-            let work = async move { archive.verify(&topic, partition, from, &caller).await };
+            let work = async move { archive.verify(&topic, partitions, from, &caller).await };
             let stopped = || Err(StoreError::Refused("the node is stopping".to_owned()).into());
             let step = running.or_else(|| (steps.len() < MAX_STEPS).then(|| begin(work, stopped)));
             steps.extend(step.clone().map(|step| (key.clone(), (step, Instant::now()))));
             step
         };
-        let Some(step) = step else { return self.verify(&key.0, partition, from, caller).await };
+        let Some(step) = step else { return self.verify(&key.0, key.1, from, caller).await };
         let Ok(result) = tokio::time::timeout(RESPONDS_WITHIN, step).await else {
             return Ok(LogVerification::default().continued_at(from));
         };
@@ -83,15 +103,16 @@ impl Archive {
         result
     }
 
-    /// Reads back what a restore would get of a partition of this cluster, from an offset on.
+    /// Reads back what a restore would get of the first of these partitions, from an offset on. While there is time, it
+    /// continues with the next ones, up to one that fails or lacks records.
     pub async fn verify(
         &self,
         topic: &str,
-        partition: i32,
+        partitions: Range<i32>,
         from: i64,
         caller: &Caller,
     ) -> Result<LogVerification, ServiceError> {
-        let image = self.context.metadata.image();
+        let (image, partition) = (self.context.metadata.image(), partitions.start);
         partition_named(&image, topic, partition, caller)?;
         let store = self.store_for_operators().await?;
         let Some((cluster, topic)) = image.timeline().zip(image.topic(topic)) else {
@@ -101,7 +122,9 @@ impl Archive {
         if let Some(assigned) = topic.partitions.get(partition as usize).filter(|_| !is_tiered(topic))
             && let Some(source) = assigned.restoring.as_ref().filter(|source| source.follows)
         {
-            return Ok(verification_view(self.verify_followed(&store, assigned.group, source, from).await?));
+            return Ok(verification_view(
+                self.verify_followed(&store, &topic.name, assigned.group, source, from).await?,
+            ));
         }
         self.check_claims(&store, cluster).await?;
         if let Some(source) = image.timelines().source(topic.id, partition) {
@@ -112,34 +135,80 @@ impl Archive {
                 "try again when chronikctl backup status shows no lag",
             ));
         }
-        let assigned =
-            topic.partitions.get(partition as usize).filter(|assigned| assigned.restoring.is_none());
-        let live = assigned.and_then(|assigned| self.context.partitions.get(assigned.group));
-        let leader = assigned.map(|assigned| LeaderLog { context: &self.context, group: assigned.group });
-        // These records were uploaded before the listing that follows, so it must have them.
-        let (expected, leader, leader_error) = match leader {
-            Some(leader) => match leader.archived_offsets().await {
-                Ok(offsets) => (offsets, Some(leader), None),
-                Err(cause) => (
-                    live.as_deref().map(|it| self.archived_offsets(it)).unwrap_or_default(),
-                    None,
-                    Some(cause.to_string()),
-                ),
-            },
-            None => (ArchivedOffsets::default(), None, None),
-        };
-        let mut log = self.log_to_verify(&store, cluster, topic.id, partition).await?;
-        let Extent { mut start, mut end, .. } = log.extent(&store).await?.unwrap_or_default();
-        log.ignore_tails_below(expected.settled);
-        (start, end) = (start.max(expected.start), end.max(expected.end));
-        // Retention may have deleted records during the listing.
-        start = start.max(live.map_or(0, |live| live.bounds().0));
-        let compared = leader.as_ref().map(|leader| leader as &dyn LiveLog);
-        let mut verified = read_back(&store, &log, start.max(from)..end, compared).await?;
-        verified.comparison_error = leader_error.or(verified.comparison_error);
-        if let Some(leader) = leader.filter(|_| verified.missing > 0) {
-            leader.relist().await;
+        let further = (partitions.skip(1).take(MAX_PARTITIONS_PER_STEP - 1))
+            .take_while(|index| image.timelines().source(topic.id, *index).is_none())
+            .map_while(|index| own_group(topic, index));
+        // A slow leader delays only the step that begins with its partition.
+        let further: Vec<_> = further
+            .map(|group| tokio::time::timeout(FURTHER_LEADERS_TIMEOUT, self.expectation(Some(group))))
+            .collect();
+        let (first, further) = tokio::join!(self.expectation(own_group(topic, partition)), join_all(further));
+        let further: Vec<_> = further.into_iter().map_while(Result::ok).collect();
+        let tails = self.list_tails(&store, cluster, &topic.name, topic.id).await?;
+        let result = self.read_back_step(&tails.search, (topic.id, partition), from, first, further).await;
+        self.keep_tails(tails);
+        Ok(result?)
+    }
+
+    async fn expectation(&self, group: Option<GroupId>) -> Expectation<'_> {
+        let Some(id) = group else { return Expectation::default() };
+        let leader = LeaderLog { context: &self.context, group: id };
+        match leader.archived_offsets().await {
+            Ok(offsets) => Expectation { offsets, group, leader: Some(leader), leader_error: None },
+            Err(cause) => {
+                let live = self.context.partitions.get(id);
+                let offsets = live.map(|it| self.archived_offsets(&it)).unwrap_or_default();
+                Expectation { offsets, group, leader: None, leader_error: Some(cause.to_string()) }
+            }
         }
+    }
+
+    async fn read_back_step(
+        &self,
+        search: &Search,
+        (topic, partition): (Uuid, i32),
+        from: i64,
+        first: Expectation<'_>,
+        further: Vec<Expectation<'_>>,
+    ) -> Result<LogVerification, StoreError> {
+        let began = Instant::now();
+        let mut verified = self.read_back_partition(search, (topic, partition), from, &first).await?;
+        if verified.missing > 0 {
+            if let Some(leader) = &first.leader {
+                leader.relist().await;
+            }
+            return Ok(verified);
+        }
+        for (index, expected) in (partition + 1..).zip(&further) {
+            if verified.next_offset.is_some() || began.elapsed() >= BEGINS_PARTITIONS_FOR {
+                break;
+            }
+            // The offsets and the listing may be out of date by now. The next step decides, with new ones.
+            let result = self.read_back_partition(search, (topic, index), 0, expected).await;
+            let Some(next) = result.ok().filter(|next| next.missing == 0) else { break };
+            (verified.last_partition, verified.next_offset) = (Some(index), next.next_offset);
+            verified.include(next);
+        }
+        Ok(verified)
+    }
+
+    async fn read_back_partition(
+        &self,
+        search: &Search,
+        (topic, partition): (Uuid, i32),
+        from: i64,
+        expected: &Expectation<'_>,
+    ) -> Result<LogVerification, StoreError> {
+        let mut log = search.log(topic, partition, Copies::Best).await?;
+        let Extent { mut start, mut end, .. } = log.extent(&search.store).await?.unwrap_or_default();
+        log.ignore_tails_below(expected.offsets.settled);
+        (start, end) = (start.max(expected.offsets.start), end.max(expected.offsets.end));
+        // Retention may have deleted records during the listing.
+        let live = expected.group.and_then(|group| self.context.partitions.get(group));
+        start = start.max(live.map_or(0, |live| live.bounds().0));
+        let compared = expected.leader.as_ref().map(|leader| leader as &dyn LiveLog);
+        let mut verified = read_back(&search.store, &log, start.max(from)..end, compared).await?;
+        verified.comparison_error = expected.leader_error.clone().or(verified.comparison_error);
         Ok(verification_view(verified))
     }
 
@@ -147,13 +216,17 @@ impl Archive {
     async fn verify_followed(
         &self,
         store: &Store,
+        topic: &str,
         group: GroupId,
         source: &Restoring,
         from: i64,
     ) -> Result<ReadBack, StoreError> {
         // These records were copied from the archive before the listing that follows, so it must have them.
         let copied = self.consumer_groups.readable_offsets(&[group]).await.remove(&group).unwrap_or_default();
-        let log = self.log_to_verify(store, &source.cluster, source.topic, source.partition).await?;
+        let tails = self.list_tails(store, &source.cluster, topic, source.topic).await?;
+        let log = tails.search.log(source.topic, source.partition, Copies::Best).await;
+        self.keep_tails(tails);
+        let log = log?;
         let Extent { start, end, .. } = log.extent(store).await?.unwrap_or_default();
         read_back(store, &log, start.max(copied.start).max(from)..end.max(copied.end), None).await
     }
@@ -170,22 +243,35 @@ impl Archive {
         Ok(MetadataVerification { lacks_settings, damaged, without_checksum, last })
     }
 
-    /// The log of a partition. The tails are read once for all partitions of a topic that are verified one after the other.
-    async fn log_to_verify(
+    /// Lists the tails, and reads those that are new since the last step. `topic` is the id of the topic `name` in the archive.
+    async fn list_tails(
         &self,
         store: &Store,
         cluster: &str,
+        name: &str,
         topic: Uuid,
-        partition: i32,
-    ) -> Result<ArchivedLog, StoreError> {
-        let known =
-            self.verified.lock().take().filter(|known| known.topic == topic && known.timeline == cluster);
-        let mut search = known.map_or_else(|| Search::new(store.clone(), cluster), |known| known.search);
-        search.refresh(|of, _| of == topic).await?;
-        let log = search.log(topic, partition, Copies::Best).await;
-        *self.verified.lock() =
-            Some(Verified { timeline: cluster.to_owned(), topic, search, used: Instant::now() });
-        log
+    ) -> Result<Verified, StoreError> {
+        let last = self.verified.lock().take().filter(|last| last.timeline == cluster);
+        let mut tails = match last {
+            Some(last) if last.topics.contains(&topic) => last,
+            last => {
+                // After a second topic, the others probably follow by name. Each would read all footers again.
+                let ahead = last.map(|_| topics_ahead(&self.context.metadata.image(), name));
+                Verified {
+                    timeline: cluster.to_owned(),
+                    topics: ahead.into_iter().flatten().chain([topic]).collect(),
+                    search: Search::new(store.clone(), cluster),
+                    used: Instant::now(),
+                }
+            }
+        };
+        let topics = &tails.topics;
+        tails.search.refresh(|of, _| topics.contains(&of)).await?;
+        Ok(tails)
+    }
+
+    fn keep_tails(&self, tails: Verified) {
+        *self.verified.lock() = Some(Verified { used: Instant::now(), ..tails });
     }
 
     /// Frees the memory of a verification that has ended.
@@ -214,5 +300,34 @@ fn cluster_view(
 fn verification_view(read: ReadBack) -> LogVerification {
     let ReadBack { records, bytes, missing, damaged, next_offset, compared, differing, comparison_error } =
         read;
-    LogVerification { records, bytes, missing, damaged, next_offset, compared, differing, comparison_error }
+    LogVerification {
+        records,
+        bytes,
+        missing,
+        damaged,
+        next_offset,
+        last_partition: None,
+        compared,
+        differing,
+        comparison_error,
+    }
+}
+
+/// The Raft group of a partition that exists and is not being restored.
+fn own_group(topic: &Topic, partition: i32) -> Option<GroupId> {
+    topic.partitions.get(partition as usize).filter(|it| it.restoring.is_none()).map(|it| it.group)
+}
+
+/// The ids under which the archive has the topics from `name` on, up to [`PARTITIONS_AHEAD`].
+fn topics_ahead(image: &MetadataImage, name: &str) -> HashSet<Uuid> {
+    let (mut ids, mut partitions) = (HashSet::new(), 0);
+    for topic in image.topics_from(name) {
+        partitions += topic.partitions.len();
+        if partitions > PARTITIONS_AHEAD {
+            break;
+        }
+        ids.insert(topic.id);
+        ids.extend(topic.partitions.iter().filter_map(|it| Some(it.restoring.as_ref()?.topic)));
+    }
+    ids
 }

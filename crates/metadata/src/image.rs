@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use chronik_acl::Binding;
@@ -327,6 +328,12 @@ impl MetadataImage {
     /// All topics in order of name.
     pub fn topics(&self) -> impl Iterator<Item = &Arc<Topic>> {
         self.names.values().filter_map(|id| self.topics.get(id))
+    }
+
+    /// The topics from this name on, in order of name. It does not visit the earlier ones.
+    pub fn topics_from<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Arc<Topic>> {
+        let names = self.names.range::<str, _>((Bound::Included(name), Bound::Unbounded));
+        names.filter_map(|(_, id)| self.topics.get(id))
     }
 
     /// The topics that match, in order of name. If few do, this is faster than filtering [`topics`](Self::topics).

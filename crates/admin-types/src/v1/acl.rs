@@ -8,7 +8,7 @@ use chronik_acl::{
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::endpoint::change_requests;
+use super::endpoint::{CURSOR, change_requests};
 use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
 
 /// Lists ACLs, and whether they are enforced.
@@ -24,6 +24,7 @@ pub const LIST_ACLS: Endpoint<(), Acls, 0> =
             ("resource_type", "topic, group, cluster, transactional_id, delegation_token or user"),
             ("name", "a resource name, matched according to pattern_type"),
             ("pattern_type", "any, literal, prefixed, or match (all entries that apply to the resource)"),
+            CURSOR,
         ]);
 /// Creates ACL entries.
 pub const CREATE_ACLS: Endpoint<CreateAclsRequest, ChangedAcls, 0> =
@@ -60,6 +61,9 @@ pub struct Acls {
     pub acls: Vec<AclEntry>,
     /// How many there are altogether.
     pub count: u64,
+    /// The value of `cursor` for the next entries; absent at the end. Version 2.6 never sends it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
 }
 
 /// An ACL entry, which allows or denies an operation to a principal.
@@ -164,6 +168,35 @@ pub struct DeleteAclsRequest {
 pub struct ChangedAcls {
     /// The entries.
     pub acls: Vec<AclEntry>,
+}
+
+impl AclEntry {
+    /// The cursor that continues a list after this entry, even if the entry is deleted meanwhile. Its texts are not escaped,
+    /// so that the longest fit into the head of a request.
+    pub fn cursor(&self) -> String {
+        let Self { principal, host, permission, operation, resource_type, name, pattern_type } = self;
+        let (name_bytes, principal_bytes) = (name.len(), principal.len());
+        format!(
+            "{resource_type}.{pattern_type}.{operation}.{permission}.{name_bytes}.{principal_bytes}.{name}{principal}{host}"
+        )
+    }
+
+    /// The entry of a [cursor](Self::cursor); `None` if the text is not one.
+    pub fn from_cursor(cursor: &str) -> Option<Self> {
+        let parts: [&str; 7] = cursor.splitn(7, '.').collect::<Vec<_>>().try_into().ok()?;
+        let [resource_type, pattern_type, operation, permission, name_bytes, principal_bytes, texts] = parts;
+        let (name, texts) = texts.split_at_checked(name_bytes.parse().ok()?)?;
+        let (principal, host) = texts.split_at_checked(principal_bytes.parse().ok()?)?;
+        Some(Self {
+            principal: principal.to_owned(),
+            host: host.to_owned(),
+            permission: permission.parse().ok()?,
+            operation: operation.parse().ok()?,
+            resource_type: resource_type.parse().ok()?,
+            name: name.to_owned(),
+            pattern_type: pattern_type.parse().ok()?,
+        })
+    }
 }
 
 /// The line shown in the audit log and in the confirmation prompt.

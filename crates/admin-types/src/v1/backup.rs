@@ -19,7 +19,8 @@ pub const VERIFY_BACKUP: Endpoint<(), LogVerification, 3> = Endpoint::read(
 .describe(
     "partitions",
     "Verify a partition's archive by reading it back for a few seconds, starting at an offset.",
-);
+)
+.query(&[STALE, ("partitions", "how many partitions may be verified, from this one on; default 1")]);
 /// Reads back the cluster's archived settings and indexes, and the footers of its shared objects, for a few seconds.
 pub const VERIFY_BACKUP_METADATA: Endpoint<(), MetadataVerification, 0> = Endpoint::read(
     "/admin/v1/backup/verify-metadata",
@@ -219,8 +220,11 @@ pub struct LogVerification {
     pub missing: i64,
     /// The corrupt objects.
     pub damaged: Vec<String>,
-    /// The offset to continue from; absent at the end.
+    /// The offset to continue from in the last partition that was read; absent at its end.
     pub next_offset: Option<i64>,
+    /// The last partition that was read, unless that is the requested one. All missing records belong to the requested one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_partition: Option<i32>,
     /// How many of the intact records were found equal to the live log. Tiered and compacted ones cannot be compared.
     #[serde(default)]
     pub compared: i64,
@@ -237,6 +241,17 @@ impl LogVerification {
     #[must_use]
     pub fn continued_at(self, offset: i64) -> Self {
         Self { next_offset: Some(offset), ..self }
+    }
+
+    /// Adds the findings of another step, but not its position.
+    pub fn include(&mut self, step: Self) {
+        self.records += step.records;
+        self.bytes += step.bytes;
+        self.missing += step.missing;
+        self.compared += step.compared;
+        self.damaged.extend(step.damaged);
+        self.differing.extend(step.differing);
+        self.comparison_error = self.comparison_error.take().or(step.comparison_error);
     }
 }
 

@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_operations::timelines::abandon_timeline;
 
-use super::observe::query::Query;
+use super::observe::query::{Query, bad};
 use crate::api_error::ApiError;
 use crate::audit::{Audited, ChangeCall};
 use crate::auth::{allow, allow_new_name};
@@ -63,10 +63,15 @@ async fn restore(
 }
 
 async fn verify(call: Call, Names([topic, partition, from]): Names<3>) -> Result<LogVerification, ApiError> {
-    let partition = number(&partition, "a partition")?;
+    let partition: i32 = number(&partition, "a partition")?;
     let from = from.parse().ok().filter(|offset| *offset >= 0).ok_or_else(|| {
         let detail = "an offset must be a non-negative integer";
         ApiError::bad_request(detail, "start at 0")
     })?;
-    Ok(call.archive.clone().verify_step(topic, partition, from, &call.caller).await?)
+    let count = Query::declared(&call)?.number::<i32>("partitions")?.unwrap_or(1);
+    if count < 1 {
+        return Err(bad("partitions", &count.to_string(), "at least 1"));
+    }
+    let partitions = partition..partition.saturating_add(count);
+    Ok(call.archive.clone().verify_step(topic, partitions, from, &call.caller).await?)
 }

@@ -10,9 +10,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chronik_acl::Operation;
+use chronik_admin_types::ErrorCode::NotFound;
+use chronik_admin_types::Status;
 use chronik_admin_types::v1::{
-    DELETED_TOPICS, LIST_AUDIT, LIST_CONNECTIONS, LIST_GROUPS, LIST_KEYS, LIST_LINKS, LIST_OPERATIONS,
-    LIST_TRANSACTIONS, LIST_USERS, STATUS, TransactionState,
+    DELETED_TOPICS, LIST_AUDIT, LIST_CONNECTIONS, LIST_GROUPS, LIST_KEYS, LIST_LINKS, LIST_NAMES,
+    LIST_OPERATIONS, LIST_TRANSACTIONS, LIST_USERS, NameKind, STATUS, TransactionState,
 };
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -21,6 +23,7 @@ use chronik_login::Login;
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 
 use super::contexts::{File, choose, overlay};
+use super::table::word;
 
 /// How long a shell may be kept waiting.
 const TIMEOUT: Duration = Duration::from_millis(300);
@@ -94,14 +97,45 @@ pub(crate) fn nodes() -> ArgValueCandidates {
 }
 
 async fn node_ids(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    // The node answers from what it knows itself: it has no time to ask others.
-    Ok(client
-        .fetch_current(&STATUS, [], &[])
-        .await?
-        .nodes
-        .into_iter()
-        .map(|node| node.node_id.to_string())
-        .collect())
+    names(client, NameKind::Node).await
+}
+
+/// Requests the names that can complete the current word.
+async fn names(client: &AdminClient, kind: NameKind) -> Result<Vec<String>, AdminError> {
+    let (_, current) = typed_words();
+    let query = [("kind", word(kind)), ("prefix", prefix_of(&current).to_owned())];
+    match client.fetch_current(&LIST_NAMES, [], &query).await {
+        Err(AdminError::Refused { problem, .. }) if problem.code == NotFound => {
+            Ok(names_in(client.fetch_current(&STATUS, [], &[]).await?, kind))
+        }
+        response => Ok(response?.names),
+    }
+}
+
+/// A node of version 2.6 has the names only in its status.
+fn names_in(status: Status, kind: NameKind) -> Vec<String> {
+    let partitions = status.partitions.into_iter();
+    match kind {
+        NameKind::Topic => partitions.map(|it| it.topic).collect::<BTreeSet<_>>().into_iter().collect(),
+        NameKind::Partition => partitions.map(|it| format!("{}-{}", it.topic, it.partition)).collect(),
+        NameKind::Node => status.nodes.iter().map(|node| node.node_id.to_string()).collect(),
+    }
+}
+
+/// The words before the cursor, and the word that is being completed.
+fn typed_words() -> (Vec<String>, String) {
+    let mut words: Vec<String> = std::env::args().skip_while(|word| word != "--").skip(1).collect();
+    // A shell passes the position of the cursor, or only the words up to it.
+    let cursor = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());
+    let cursor = cursor.unwrap_or(words.len().saturating_sub(1));
+    let current = words.get(cursor).cloned().unwrap_or_default();
+    words.truncate(cursor);
+    (words, current)
+}
+
+/// The beginning of the name at the end of a word such as `ord`, `--topic=ord` or `carts,ord`; empty if it is unknown.
+fn prefix_of(word: &str) -> &str {
+    word.rsplit(['=', ',']).next().filter(|last| is_plain(last)).unwrap_or_default()
 }
 
 /// Names of topics.
@@ -119,19 +153,16 @@ async fn deleted_topic_names(client: &AdminClient) -> Result<Vec<String>, AdminE
 }
 
 async fn topic_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let partitions = client.fetch_current(&STATUS, [], &[]).await?.partitions.into_iter();
-    let topics = partitions.map(|partition| partition.topic).filter(|topic| !topic.starts_with("__"));
-    Ok(topics.collect::<BTreeSet<_>>().into_iter().collect())
+    let mut topics = names(client, NameKind::Topic).await?;
+    topics.retain(|topic| !topic.starts_with("__"));
+    Ok(topics)
 }
 
 /// The operands of `why`: the names of the kind that the line has, or else kinds, topics and partitions.
 pub(crate) fn objects() -> ArgValueCandidates {
     const KINDS: [&str; 7] = ["client", "group", "key", "node", "partition", "topic", "user"];
     ArgValueCandidates::new(|| {
-        let mut words: Vec<String> = std::env::args().skip_while(|word| word != "--").skip(1).collect();
-        // A shell passes the position of the cursor, or only the words up to it.
-        let cursor = std::env::var("_CLAP_COMPLETE_INDEX").ok().and_then(|index| index.parse().ok());
-        words.truncate(cursor.unwrap_or(words.len().saturating_sub(1)));
+        let (words, _) = typed_words();
         let kind = words.windows(2).find(|pair| pair[0] != "--context" && KINDS.contains(&&*pair[1]));
         match kind.map(|pair| pair[1].as_str()) {
             Some("client") => live(client_ids),
@@ -168,8 +199,7 @@ pub(crate) fn raft_groups() -> ArgValueCandidates {
 }
 
 async fn partition_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
-    let partitions = client.fetch_current(&STATUS, [], &[]).await?.partitions.into_iter();
-    Ok(partitions.map(|partition| format!("{}-{}", partition.topic, partition.partition)).collect())
+    names(client, NameKind::Partition).await
 }
 
 /// Names of consumer groups.
@@ -307,6 +337,12 @@ fn is_plain(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_prefix_is_the_last_value_of_a_word() {
+        let words = ["ord", "--topic=ord", "carts,ord", "orders-1", "", "=", "--topic=", "-tord", "'ord"];
+        assert_eq!(words.map(prefix_of), ["ord", "ord", "ord", "orders-1", "", "", "", "", ""]);
+    }
 
     #[test]
     fn a_flag_is_found_however_the_shell_splits_it() {

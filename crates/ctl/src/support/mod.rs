@@ -2,6 +2,7 @@
 //!
 //! Must never: import a command.
 
+pub(crate) mod acl_pages;
 pub(crate) mod bulk;
 pub(crate) mod call;
 pub(crate) mod client_metrics;

@@ -3,7 +3,7 @@
 //!
 //! Must never: keep what belongs to one service.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -122,7 +122,23 @@ impl Context {
 
     /// The cluster according to the metadata and gossip, without any node's report.
     pub fn cluster_snapshot(&self) -> ClusterSnapshot {
+        self.snapshot_with(self.metadata.image(), self.liveness.leaderships())
+    }
+
+    /// Like [`Self::cluster_snapshot`], with the leaderships of only this topic.
+    pub fn topic_snapshot(&self, topic: &str) -> ClusterSnapshot {
         let image = self.metadata.image();
+        let partitions = image.topic(topic).into_iter().flat_map(|topic| &topic.partitions);
+        let leaderships =
+            partitions.filter_map(|it| Some((it.group, self.liveness.leadership(it.group)?))).collect();
+        self.snapshot_with(image, leaderships)
+    }
+
+    fn snapshot_with(
+        &self,
+        image: Arc<MetadataImage>,
+        leaderships: HashMap<GroupId, Leadership>,
+    ) -> ClusterSnapshot {
         let members = || image.brokers().keys().copied();
         ClusterSnapshot {
             taken_at_ms: chronik_cluster::now_ms(),
@@ -137,7 +153,7 @@ impl Context {
             conditions: self.liveness.conditions(),
             wal_faults: self.liveness.wal_faults(),
             wrong_responses: self.caller.wrong_responses(),
-            leaderships: self.liveness.leaderships(),
+            leaderships,
             electing: HashSet::new(),
             missing: members().collect(),
             reports: BTreeMap::new(),

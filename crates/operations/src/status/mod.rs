@@ -101,6 +101,18 @@ struct CollectedReports {
     processor_time: Duration,
 }
 
+impl CollectedReports {
+    fn add_to(&self, mut snapshot: ClusterSnapshot) -> ClusterSnapshot {
+        snapshot.missing.retain(|node| !self.reports.contains_key(node));
+        ClusterSnapshot {
+            reports: self.reports.clone(),
+            rates: self.rates.clone(),
+            processor_time: self.processor_time,
+            ..snapshot
+        }
+    }
+}
+
 impl LastLook {
     /// `life` distinguishes this run of the node from its earlier ones.
     pub(crate) fn new(life: u64) -> Self {
@@ -183,6 +195,18 @@ impl StatusService {
     /// Like [`Self::cluster_snapshot`], but fails on a stopping node, to which all others appear to be down.
     pub async fn snapshot_for_operator(self: &Arc<Self>) -> Result<Arc<ClusterSnapshot>, ServiceError> {
         let snapshot = self.cluster_snapshot().await;
+        self.unless_stopping(snapshot)
+    }
+
+    /// Like [`Self::snapshot_for_operator`], but only for the views of this topic, its partitions and Raft groups. It lacks the
+    /// leaderships of other topics and the elections, which take a visit to every partition.
+    pub async fn topic_snapshot(self: &Arc<Self>, topic: &str) -> Result<Arc<ClusterSnapshot>, ServiceError> {
+        let snapshot =
+            self.with_reports(|collected| collected.add_to(self.context.topic_snapshot(topic))).await;
+        self.unless_stopping(Arc::new(snapshot))
+    }
+
+    fn unless_stopping(&self, snapshot: Arc<ClusterSnapshot>) -> Result<Arc<ClusterSnapshot>, ServiceError> {
         if self.ports.is_closing.load(Ordering::Acquire) {
             return Err(unavailable(
                 Unavailable,
@@ -208,13 +232,7 @@ impl StatusService {
     }
 
     fn compose(&self, collected: &CollectedReports) -> ClusterSnapshot {
-        let mut snapshot = ClusterSnapshot {
-            reports: collected.reports.clone(),
-            rates: collected.rates.clone(),
-            processor_time: collected.processor_time,
-            ..self.context.cluster_snapshot()
-        };
-        snapshot.missing.retain(|node| !collected.reports.contains_key(node));
+        let snapshot = collected.add_to(self.context.cluster_snapshot());
         let electing = self.past.elections.lock().observe(&snapshot, self.last_look.started.elapsed());
         ClusterSnapshot { electing, ..snapshot }
     }

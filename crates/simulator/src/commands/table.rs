@@ -102,7 +102,7 @@ queries! { |node, caller|
         node.consumer_groups.discarded_records(group, filter, limit, caller).await;
     archived_clusters() -> ArchivedClusters = node.archive.clusters().await;
     verify_backup(topic: String, partition: i32, from: i64) -> LogVerification =
-        node.archive.clone().verify_step(topic, partition, from, caller).await;
+        node.archive.clone().verify_step(topic, partition..partition + 1, from, caller).await;
     link(name: String) -> LinkInfo = node.links.describe(&name, caller).await;
     verify_link(topic: String, request: VerifyLinkRequest) -> LinkVerification =
         node.links.clone().verify(&topic, request, caller).await;

@@ -15,6 +15,11 @@ pub fn partitions(snapshot: &ClusterSnapshot) -> Vec<PartitionView> {
     each(snapshot).map(|(topic, index, partition)| view(snapshot, topic, index, partition)).collect()
 }
 
+/// Returns the views of the partitions of one topic, by number.
+pub fn partitions_of(snapshot: &ClusterSnapshot, topic: &Topic) -> Vec<PartitionView> {
+    (0..).zip(&topic.partitions).map(|(index, partition)| view(snapshot, topic, index, partition)).collect()
+}
+
 /// Returns the partitions of the metadata with their topics and numbers, in that order.
 pub fn each(snapshot: &ClusterSnapshot) -> impl Iterator<Item = (&Topic, i32, &Partition)> {
     let mut topics: Vec<&Topic> = snapshot.image.topics().map(|topic| &**topic).collect();

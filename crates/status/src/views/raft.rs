@@ -1,6 +1,6 @@
 //! Views of Raft groups, from the reports of their leaders.
 
-use chronik_admin_types::v1::{Follower, RaftView};
+use chronik_admin_types::v1::{Follower, RaftView, partition_named};
 
 use super::partitions::{name, name_of};
 use crate::messages::{FollowerReport, RaftGroupReport};
@@ -45,6 +45,16 @@ pub fn unreported_groups(snapshot: &ClusterSnapshot) -> Vec<String> {
 /// Returns the metadata group, if its leader answered.
 pub fn metadata_raft(snapshot: &ClusterSnapshot) -> Option<RaftView> {
     Some(raft_view(METADATA_NAME.to_owned(), snapshot.group(METADATA_GROUP)?))
+}
+
+/// Returns the group of that name, if its leader responded.
+pub fn raft_group(snapshot: &ClusterSnapshot, group: &str) -> Option<RaftView> {
+    if group == METADATA_NAME {
+        return metadata_raft(snapshot);
+    }
+    let (topic, index) = partition_named(group)?;
+    let partition = snapshot.image.topic(topic)?.partitions.get(usize::try_from(index).ok()?)?;
+    Some(raft_view(name(topic, index), snapshot.group(partition.group)?))
 }
 
 /// Whether there is a group of that name, with or without a leader.

@@ -21,6 +21,7 @@ use chronik_admin_types::v1::{
     TopicConfigs, TopicDefinition, TopicDetail, Topics, partition_named,
 };
 use chronik_admin_types::{OperationView, Problem};
+use chronik_metadata::setting_names;
 use chronik_node::base::caller::Caller;
 use chronik_util::nearest;
 
@@ -38,6 +39,13 @@ use crate::route::Route;
 /// Returns the snapshot of the cluster, if it is consistent enough for the request.
 async fn look(call: &Call, query: &Query) -> Result<Arc<ClusterSnapshot>, ApiError> {
     let snapshot = call.status.snapshot_for_operator().await?;
+    check_consistency(query, &snapshot)?;
+    Ok(snapshot)
+}
+
+/// Like [`look`], for the views of one topic.
+async fn topic_snapshot(call: &Call, query: &Query, topic: &str) -> Result<Arc<ClusterSnapshot>, ApiError> {
+    let snapshot = call.status.topic_snapshot(topic).await?;
     check_consistency(query, &snapshot)?;
     Ok(snapshot)
 }
@@ -196,14 +204,11 @@ async fn topic_configs(call: Call, (): ()) -> Result<TopicConfigs, ApiError> {
         !topic.internal && call.caller.sees_topic(&topic.name) && sees_settings(&call.caller, &topic.name)
     });
     let topics = topics.map(|topic| {
-        let entries = views::topic_config(topic, &snapshot.defaults).into_iter();
+        let overrides = topic.config.iter().filter(|(name, _)| setting_names().any(|it| it == name.as_str()));
         let definition = TopicDefinition {
             partitions: topic.partitions.len() as u64,
             replication_factor: topic.partitions.first().map_or(0, |first| first.target().len() as u64),
-            config: entries
-                .filter(|entry| entry.origin == "topic")
-                .map(|entry| (entry.name, entry.value))
-                .collect(),
+            config: overrides.map(|(name, value)| (name.clone(), value.clone())).collect(),
         };
         (topic.name.clone(), definition)
     });
@@ -211,12 +216,11 @@ async fn topic_configs(call: Call, (): ()) -> Result<TopicConfigs, ApiError> {
 }
 
 async fn topic(call: Call, Name(name): Name) -> Result<TopicDetail, ApiError> {
-    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    let snapshot = topic_snapshot(&call, &Query::declared(&call)?, &name).await?;
     let Some(topic) = snapshot.image.topic(&name) else {
         return Err(unknown_topic(&call.caller, &snapshot, &name));
     };
-    let mut partition_views = views::partitions(&snapshot);
-    partition_views.retain(|partition| partition.topic == name);
+    let partition_views = views::partitions_of(&snapshot, topic);
     let summary = views::topics(&snapshot, &partition_views).pop();
     let summary = summary.ok_or_else(|| unknown_topic(&call.caller, &snapshot, &name))?;
     let config = if sees_settings(&call.caller, &name) {
@@ -231,11 +235,15 @@ async fn partitions(call: Call) -> Result<Response, ApiError> {
     let query = Query::declared(&call)?;
     let selection = query.selection()?;
     bound::require_visible(&call.caller, selection.topic.as_deref())?;
-    let snapshot = look(&call, &query).await?;
-    if let Some(topic) = selection.topic.as_ref().filter(|topic| snapshot.image.topic(topic).is_none()) {
-        return Err(unknown_topic(&call.caller, &snapshot, topic));
-    }
-    let page = select(visible_partitions(&call.caller, &snapshot), &selection).ok_or_else(cursor_gone)?;
+    let (partitions, snapshot) = if let Some(name) = &selection.topic {
+        let snapshot = topic_snapshot(&call, &query, name).await?;
+        let topic = snapshot.image.topic(name).ok_or_else(|| unknown_topic(&call.caller, &snapshot, name))?;
+        (views::partitions_of(&snapshot, topic), snapshot)
+    } else {
+        let snapshot = look(&call, &query).await?;
+        (visible_partitions(&call.caller, &snapshot), snapshot)
+    };
+    let page = select(partitions, &selection).ok_or_else(cursor_gone)?;
     tagged(
         &call.head.headers,
         &Partitions {
@@ -266,14 +274,15 @@ fn tagged(headers: &HeaderMap, partitions: &Partitions) -> Result<Response, ApiE
 }
 
 async fn partition(call: Call, Names([topic, number]): Names<2>) -> Result<PartitionView, ApiError> {
-    let snapshot = look(&call, &Query::declared(&call)?).await?;
+    let snapshot = topic_snapshot(&call, &Query::declared(&call)?, &topic).await?;
     let Some(known) = snapshot.image.topic(&topic) else {
         return Err(unknown_topic(&call.caller, &snapshot, &topic));
     };
     let count = known.partitions.len();
-    let found = views::partitions(&snapshot)
-        .into_iter()
-        .find(|view| view.topic == topic && number.parse() == Ok(view.partition));
+    let found = number.parse::<i32>().ok().and_then(|index| {
+        let partition = known.partitions.get(usize::try_from(index).ok()?)?;
+        Some(views::view(&snapshot, known, index, partition))
+    });
     found.ok_or_else(|| {
         let detail = format!("topic {topic} has no partition {}", shown(&number));
         not_found(UnknownPartition, detail, format!("its partitions are 0 to {}", count.saturating_sub(1)))
@@ -319,18 +328,19 @@ async fn raft_groups(call: Call, (): ()) -> Result<RaftGroups, ApiError> {
 }
 
 async fn raft_group(call: Call, Name(name): Name) -> Result<RaftView, ApiError> {
-    let snapshot = look(&call, &Query::declared(&call)?).await?;
-    bound::require_visible(&call.caller, partition_named(&name).map(|(topic, _)| topic))?;
-    let mut groups = views::raft_groups(&snapshot);
-    groups.retain(|group| sees_raft_group(&call.caller, &group.name));
-    if let Some(place) = groups.iter().position(|group| group.name == name) {
-        return Ok(groups.swap_remove(place));
+    let topic = partition_named(&name).map(|(topic, _)| topic);
+    let snapshot = topic_snapshot(&call, &Query::declared(&call)?, topic.unwrap_or_default()).await?;
+    bound::require_visible(&call.caller, topic)?;
+    if let Some(group) = views::raft_group(&snapshot, &name) {
+        return Ok(group);
     }
     if views::is_group(&snapshot, &name) && sees_raft_group(&call.caller, &name) {
         let detail = format!("no leader of the Raft group {name} is responding");
         let hint = "see chronikctl health";
         return Err(Problem::new(503, Leaderless, "No leader", detail, hint).into());
     }
+    let mut groups = views::raft_groups(&snapshot);
+    groups.retain(|group| sees_raft_group(&call.caller, &group.name));
     let known: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
     let suggestion = nearest(&name, &known).map(|name| format!("did you mean {name}? ")).unwrap_or_default();
     let hint = format!("{suggestion}see chronikctl raft list");

@@ -54,6 +54,16 @@ async fn the_hint_about_a_missing_object_names_those_that_exist() {
 }
 
 #[tokio::test]
+async fn the_snapshot_for_one_topic_has_no_other_partition() {
+    let served = Served::start_with_orders("").await;
+    let created = served.post("/admin/v1/topics", r#"{"topic": "carts", "partitions": 20}"#).await;
+    assert_eq!(created.status, 201, "{}", created.body);
+    let status = &served.node().status;
+    until("all have leaders", async || status.cluster_snapshot().await.leaderships.len() >= 23).await;
+    assert_eq!(status.topic_snapshot("orders").await.unwrap().leaderships.len(), 3);
+}
+
+#[tokio::test]
 async fn partitions_are_filtered_sorted_and_paged() {
     let served = Served::start_with_orders("").await;
     let list = async |query: &str| served.see(&format!("/admin/v1/partitions?topic=orders&{query}")).await;

@@ -214,7 +214,7 @@ async fn corrupt_records_are_left_out_only_once_that_is_accepted_and_the_rest_ke
     node.archive.sweep(now_ms() + 2 * SETTLES_MS).await.unwrap();
     let image = node.context.metadata.image();
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
-    let verified = async || node.archive.verify("orders", 0, 0, &Caller::node()).await.unwrap();
+    let verified = async || node.archive.verify("orders", 0..1, 0, &Caller::node()).await.unwrap();
     assert_eq!((verified().await.records, verified().await.damaged.len()), (3, 0));
     let known = node.archive.clusters().await.unwrap().clusters;
     assert_eq!((known.len(), known[0].own, known[0].first_ms.is_some()), (1, true, true));
@@ -452,13 +452,13 @@ async fn old_records_leave_the_disk_and_are_read_as_before() {
     let image = alone.node().context.metadata.image();
     let folder = dir.path().join(names::partition_folder(image.cluster_id().unwrap(), topic, 0));
     std::fs::remove_dir_all(folder).unwrap();
-    assert_eq!(alone.node().archive.verify("orders", 0, 0, &Caller::node()).await.unwrap().missing, 3);
+    assert_eq!(alone.node().archive.verify("orders", 0..1, 0, &Caller::node()).await.unwrap().missing, 3);
     alone.node().archive.drop_cache();
     let lost = partition.read(1, 1, true).await;
     assert!(lost.unwrap_err().to_string().contains("the archive"), "nothing is passed over in silence");
     let incomplete = || alone.node().archive.report().unwrap().incomplete;
     until("the loss is reported", async || archive(&alone).await && incomplete() == [partition.id()]).await;
-    assert_eq!(alone.node().archive.verify("orders", 0, 0, &Caller::node()).await.unwrap().missing, 3);
+    assert_eq!(alone.node().archive.verify("orders", 0..1, 0, &Caller::node()).await.unwrap().missing, 3);
     partition.propose_log_start(3).await.unwrap();
     assert_eq!(content(&alone, topic).await.0, 3..4);
     alone.stop().await;

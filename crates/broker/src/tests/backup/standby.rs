@@ -268,7 +268,7 @@ async fn a_standby_names_a_gap_and_skips_it_only_once_that_is_accepted() {
     until("it waits", async || !archived.report().unwrap().gaps.is_empty()).await;
     let follower = standby.partition(own(&standby, "orders").unwrap());
     assert_eq!(follower.bounds(), (0, 1));
-    let verified = archived.verify("orders", 0, 0, &Caller::node()).await.unwrap();
+    let verified = archived.verify("orders", 0..1, 0, &Caller::node()).await.unwrap();
     assert_eq!((verified.records, verified.missing), (2, 1), "it verifies the archive that it follows");
     let forced = PromoteRequest { force: true, ..PromoteRequest::default() };
     let preview = archived.check_promotion(&forced).await.unwrap_err();

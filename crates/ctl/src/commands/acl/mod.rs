@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use chronik_acl::{Operation, PatternType};
 use chronik_admin_types::v1::{
     AclEntry, Acls, CREATE_ACLS, ChangedAcls, CreateAclsRequest, DELETE_ACLS, DeleteAclsRequest,
-    DependantList, DependantsRequest, LIST_ACLS,
+    DependantList, DependantsRequest,
 };
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::screen::line;
@@ -23,7 +23,7 @@ use crate::support::dependants::{self, WithDependants};
 use crate::support::enforcement::PrepareArgs;
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, prose, render, text, word};
-use crate::support::{rule_warnings, truncation, undo};
+use crate::support::{acl_pages, rule_warnings, truncation, undo};
 
 /// The subcommands for access control lists.
 #[derive(Debug, Clone, Subcommand)]
@@ -153,7 +153,7 @@ impl ListArgs {
             ]);
         }
         let client = call.client()?;
-        let mut acls = client.fetch(&LIST_ACLS, [], &query).await?;
+        let mut acls = acl_pages::read(&client, &query).await?;
         let received = acls.acls.len();
         acls.acls.retain(|AclEntry { principal, name, .. }| {
             [name, principal, principal.trim_start_matches("User:")]
@@ -362,6 +362,7 @@ mod tests {
             super_users: vec!["User:admin".into()],
             acls: entries.to_vec(),
             count: 12_000,
+            next_cursor: None,
         };
         insta::assert_snapshot!("acl_list", at_each_width(|width| listed(&acls, None, width)));
         acls = Acls { applied: false, acls: vec![], count: 0, ..acls };

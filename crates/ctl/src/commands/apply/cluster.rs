@@ -8,7 +8,7 @@ use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
 use chronik_admin_types::ErrorCode::{self, AclDenied};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_ACLS, LIST_QUOTAS,
+    Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_QUOTAS,
     LIST_USERS, TOPIC_CONFIGS, TopicDefinition,
 };
 use chronik_common::admin::command::CommandError;
@@ -18,8 +18,8 @@ use futures::{StreamExt, stream};
 use strum::VariantArray;
 
 use super::state::{Section, State, Topic};
-use crate::support::dependants;
 use crate::support::table::word;
+use crate::support::{acl_pages, dependants};
 
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 pub(super) const IN_FLIGHT: usize = 32;
@@ -58,8 +58,7 @@ async fn read_permitted(
                     state.users = Some(users.into_iter().map(|user| user.name).collect());
                 }
                 Section::Acls => {
-                    state.acls =
-                        Some(all_acls(async |query| client.fetch(&LIST_ACLS, [], query).await).await?);
+                    state.acls = Some(all_acls(async |query| acl_pages::read(client, query).await).await?);
                 }
                 Section::Quotas => {
                     let quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
@@ -140,7 +139,7 @@ async fn topics(client: &AdminClient) -> Result<BTreeMap<String, Topic>, AdminEr
     Ok(all.into_iter().map(|(name, definition)| (name, topic(definition))).collect())
 }
 
-/// Reads all ACL entries. The list has a limit and no cursor, so a truncated one is read again in parts, by one more
+/// Reads all ACL entries. A node of version 2.6 truncates the list, which is then read again in parts, by one more
 /// filter each time.
 pub(super) async fn all_acls(
     list: impl AsyncFn(&[(&'static str, String)]) -> Result<Acls, AdminError>,
@@ -160,8 +159,8 @@ pub(super) async fn all_acls(
         }
         let Some((name, values)) = filters.get(query.len()) else {
             let text = format!(
-                "{} ACL entries have the same operation, resource type, pattern type and permission, but a node lists \
-                 only {}; replace some with prefixed entries, or leave acls out with --only",
+                "{} ACL entries have the same operation, resource type, pattern type and permission, but this node lists \
+                 only {}; upgrade the nodes, or leave acls out with --only",
                 grouped(listed.count),
                 grouped(listed.acls.len() as u64),
             );

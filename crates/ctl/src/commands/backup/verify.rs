@@ -60,10 +60,10 @@ struct VerifiedMetadata {
 impl VerifyArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
-        let mut summaries = client.fetch(&LIST_TOPICS, [], &[("internal", "true".to_owned())]).await?.topics;
-        if let Some(named) = &self.topic {
-            summaries = vec![client.fetch(&DESCRIBE_TOPIC, [named], &[]).await?.summary];
-        }
+        let summaries = match &self.topic {
+            Some(named) => vec![client.fetch(&DESCRIBE_TOPIC, [named], &[]).await?.summary],
+            None => client.fetch(&LIST_TOPICS, [], &[("internal", "true".to_owned())]).await?.topics,
+        };
         let mut topics = Vec::new();
         for summary in summaries {
             match verify_topic(&client, summary.topic, summary.partitions).await {
@@ -85,26 +85,6 @@ impl VerifiedTopic {
         Self { topic, found: LogVerification::default(), missing_by_partition: BTreeMap::new() }
     }
 
-    async fn verify_partition(&mut self, client: &AdminClient, partition: u64) -> Result<(), AdminError> {
-        let (found, mut next) = (&mut self.found, Some(0));
-        while let Some(from) = next {
-            let place = [&*self.topic, &partition.to_string(), &from.to_string()];
-            let step = client.fetch(&VERIFY_BACKUP, place, &[]).await?;
-            if step.missing > 0 {
-                *self.missing_by_partition.entry(partition).or_default() += step.missing;
-            }
-            found.records += step.records;
-            found.bytes += step.bytes;
-            found.missing += step.missing;
-            found.compared += step.compared;
-            found.damaged.extend(step.damaged);
-            found.differing.extend(step.differing);
-            found.comparison_error = found.comparison_error.take().or(step.comparison_error);
-            next = step.next_offset;
-        }
-        Ok(())
-    }
-
     fn is_bad(&self) -> bool {
         self.found.missing > 0 || !self.found.damaged.is_empty()
     }
@@ -116,8 +96,19 @@ async fn verify_topic(
     partitions: u64,
 ) -> Result<VerifiedTopic, AdminError> {
     let mut topic = VerifiedTopic::new(name);
-    for partition in 0..partitions {
-        topic.verify_partition(client, partition).await?;
+    let (mut partition, mut from) = (0, 0);
+    while partition < partitions {
+        // A node ends its step at missing records, after it has called the leaders of the next partitions in vain.
+        let count = if from == 0 && topic.found.missing == 0 { partitions - partition } else { 1 };
+        let place = [&*topic.topic, &partition.to_string(), &from.to_string()];
+        // A node of version 2.6 ignores the count, and reads one partition.
+        let step = client.fetch(&VERIFY_BACKUP, place, &[("partitions", count.to_string())]).await?;
+        if step.missing > 0 {
+            *topic.missing_by_partition.entry(partition).or_default() += step.missing;
+        }
+        let last = step.last_partition.map_or(partition, |last| last.unsigned_abs().into());
+        (partition, from) = step.next_offset.map_or((last + 1, 0), |offset| (last, offset));
+        topic.found.include(step);
     }
     Ok(topic)
 }

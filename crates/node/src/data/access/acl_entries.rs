@@ -21,17 +21,21 @@ use crate::base::key_roles::role_denies;
 const MAX_LISTED: usize = 100;
 
 impl Access {
-    /// The entries that the filter selects, and whether the lists are enforced.
-    pub fn list_acls(&self, filter: AclFilter) -> Acls {
+    /// The first page of the entries that the filter selects `after` this one, and whether the lists are enforced.
+    pub fn list_acls(&self, filter: AclFilter, after: Option<AclEntry>) -> Acls {
         let (image, filter) = (self.context.metadata.image(), Filter::from(filter));
-        let selected = || image.acls().iter().filter(|binding| filter.matches(binding));
+        let selected: Vec<_> = image.acls().iter().filter(|binding| filter.matches(binding)).collect();
+        let start = after.map(Binding::from).map_or(0, |after| selected.partition_point(|it| **it <= after));
+        let page = selected.iter().skip(start).take(MAX_CHANGES);
+        let acls: Vec<_> = page.map(|&binding| AclEntry::from(binding.clone())).collect();
         let settings = self.acl_settings();
         Acls {
             applied: settings.is_some(),
             super_users: settings
                 .map_or_else(Vec::new, |settings| settings.super_users.into_iter().collect()),
-            acls: selected().take(MAX_CHANGES).cloned().map(AclEntry::from).collect(),
-            count: selected().count() as u64,
+            next_cursor: acls.last().filter(|_| start + acls.len() < selected.len()).map(AclEntry::cursor),
+            acls,
+            count: selected.len() as u64,
         }
     }
 
