@@ -171,6 +171,7 @@ REQUESTS = {
     "POST groups/{group}/skip": [("groups/$.@/skip", {}), ("groups/aq7.app/skip", {"topic": "$.@", "partition": 0})],
     "GET health": [""],
     "GET journal": ["", "journal?object=q7"],
+    "GET names": ["", "names?kind=partition", "names?kind=node", "names?kind=partition&prefix=bq7.orders-"],
     "GET nodes": [""],
     "GET nodes/{id}": ["nodes/1"],
     "GET openapi.json": [""],
