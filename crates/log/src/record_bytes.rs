@@ -29,7 +29,9 @@ impl RecordBytes {
     /// Returns the bytes as text, if they are UTF-8 without ASCII control characters other than tabs and line ends.
     pub fn as_text(&self) -> Option<&str> {
         let is_binary = |byte: &u8| byte.is_ascii_control() && !matches!(byte, b'\t' | b'\n' | b'\r');
-        std::str::from_utf8(&self.0).ok().filter(|_| !self.0.iter().any(is_binary))
+        // Without an early exit, the loop is vectorized.
+        let has_binary = || self.0.iter().fold(false, |found, byte| found | is_binary(byte));
+        std::str::from_utf8(&self.0).ok().filter(|_| !has_binary())
     }
 }
 
