@@ -1,6 +1,6 @@
 //! The lines of a file or of standard input, read ahead by a thread, with bounded memory.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead, Read};
 
 use chronik_admin_types::v1::MAX_WRITE_BODY;
 use chronik_util::text_file;
@@ -60,14 +60,13 @@ impl Lines {
     /// Returns the next line. Unless `wait` is set, it does not wait for input. It is safe to cancel.
     pub(crate) async fn next(&mut self, wait: bool) -> Result<Next, String> {
         loop {
-            let rest = &self.block[self.position..];
-            let end = rest.iter().position(|byte| *byte == b'\n');
-            self.line.extend(&rest[..end.unwrap_or(rest.len())]);
-            self.position += end.map_or(rest.len(), |end| end + 1);
+            let mut rest = &self.block[self.position..];
+            self.position += rest.read_until(b'\n', &mut self.line).map_err(|error| error.to_string())?;
+            let has_end = self.line.pop_if(|last| *last == b'\n').is_some();
             if self.line.len() > MAX_WRITE_BODY {
                 return Err(format!("it is longer than {} MiB", MAX_WRITE_BODY >> 20));
             }
-            if end.is_some() {
+            if has_end {
                 self.line.pop_if(|last| *last == b'\r');
                 return Ok(self.take_line());
             }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
-use chronik_admin_types::v1::{NewRecord, ProducerInfo, RecordBytes};
-use tokio::time::{Instant, timeout_at};
+use chronik_admin_types::v1::ProducerInfo;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::args::ProduceArgs;
 use super::placement::Placement;
@@ -12,24 +12,20 @@ use super::report::Failure;
 use crate::support::records::lines::{Lines, Next};
 use crate::support::records::parse::{LineFormat, Parser};
 use crate::support::records::parsed::{Line, Parsed};
+use crate::support::records::writer::{batch_capacity, encoded_size};
 
-/// The most records and bytes of a chunk. A larger record is a chunk of its own.
-const CHUNK_RECORDS: usize = 2_000;
-const CHUNK_BYTES: usize = 1 << 20;
+/// The most records of a portion.
+const PORTION_RECORDS: usize = 2_000;
 /// How long the first lines of a copy wait for more, because a few keys do not reveal the source's partitioner.
 const SOURCE_SAMPLE_TIMEOUT: Duration = Duration::from_secs(1);
-/// Upper bounds on what a batch, a record and a header need in addition to keys and values.
-const BATCH_OVERHEAD: usize = 61;
-const RECORD_OVERHEAD: usize = 36;
-const HEADER_OVERHEAD: usize = 10;
 
-/// Collects the lines of a chunk.
+/// Collects the lines of a portion.
 pub(super) struct Input<'a> {
     args: &'a ProduceArgs,
     producer: &'a ProducerInfo,
     parser: Parser,
     lines: Lines,
-    /// The last line, if it did not fit into the previous chunk.
+    /// The last line, if it did not fit into the previous portion.
     held: Option<Line>,
     has_warned: bool,
     /// A message for the user that has not been shown yet.
@@ -46,55 +42,70 @@ impl<'a> Input<'a> {
         Self { args, producer, parser, lines, held: None, has_warned: false, warning: None }
     }
 
-    /// The first line that is in no chunk yet.
+    /// The first line that is in no portion yet.
     pub(super) fn next_line(&self) -> u64 {
         self.lines.number() + u64::from(self.held.is_none())
     }
 
-    /// Waits for one record, and adds those that have arrived with it. The second value is set if the input has ended.
-    pub(super) async fn chunk(
+    /// Waits for one record, and adds those that have arrived with it. With `linger`, it waits for any record, but
+    /// only that long in all, and subtracts the time. The second value is set if the input has ended.
+    pub(super) async fn portion(
         &mut self,
         placement: &Placement<'_>,
+        mut linger: Option<&mut Duration>,
     ) -> (Vec<Line>, Option<Result<(), Failure>>) {
-        let max_bytes = CHUNK_BYTES.min(self.producer.max_message_bytes as usize);
-        let (mut chunk, mut bytes) = (Vec::new(), BATCH_OVERHEAD);
+        let max_bytes = batch_capacity(self.producer);
+        let (mut portion, mut bytes) = (Vec::new(), 0);
         let mut deadline = None;
-        for _ in 0..CHUNK_RECORDS {
+        for _ in 0..PORTION_RECORDS {
             let line = match self.held.take() {
                 Some(held) => held,
-                None => match self.next(chunk.is_empty(), deadline).await {
+                None => match self.next(portion.is_empty(), deadline, linger.as_deref_mut()).await {
                     Ok(Next::Line(text)) => match self.line(&text, placement) {
                         Ok(Some(line)) => line,
                         Ok(None) => continue,
                         Err(reason) => {
                             let failure = Failure::invalid_line(self.lines.number(), &reason.to_string());
-                            return (chunk, Some(Err(failure)));
+                            return (portion, Some(Err(failure)));
                         }
                     },
                     Ok(Next::Pending) => break,
-                    Ok(Next::End) => return (chunk, Some(Ok(()))),
+                    Ok(Next::End) => return (portion, Some(Ok(()))),
                     Err(reason) => {
-                        return (chunk, Some(Err(Failure::invalid_line(self.next_line(), &reason))));
+                        return (portion, Some(Err(Failure::invalid_line(self.next_line(), &reason))));
                     }
                 },
             };
             bytes += encoded_size(&line.record);
-            if bytes > max_bytes && !chunk.is_empty() {
+            if bytes > max_bytes && !portion.is_empty() {
                 self.held = Some(line);
                 break;
             }
             if deadline.is_none() && placement.may_adopt_source(&line) {
                 deadline = Some(Instant::now() + SOURCE_SAMPLE_TIMEOUT);
             }
-            chunk.push(line);
+            portion.push(line);
         }
-        (chunk, None)
+        (portion, None)
     }
 
-    async fn next(&mut self, is_first: bool, deadline: Option<Instant>) -> Result<Next, String> {
-        match deadline {
-            Some(deadline) => timeout_at(deadline, self.lines.next(true)).await.unwrap_or(Ok(Next::Pending)),
-            None => self.lines.next(is_first).await,
+    async fn next(
+        &mut self,
+        is_first: bool,
+        deadline: Option<Instant>,
+        linger: Option<&mut Duration>,
+    ) -> Result<Next, String> {
+        if let Some(deadline) = deadline {
+            return timeout_at(deadline, self.lines.next(true)).await.unwrap_or(Ok(Next::Pending));
+        }
+        match (self.lines.next(is_first && linger.is_none()).await, linger) {
+            (Ok(Next::Pending), Some(linger)) if !linger.is_zero() => {
+                let began = Instant::now();
+                let next = timeout(*linger, self.lines.next(true)).await;
+                *linger = linger.saturating_sub(began.elapsed());
+                next.unwrap_or(Ok(Next::Pending))
+            }
+            (next, _) => next,
         }
     }
 
@@ -137,12 +148,4 @@ pub(super) fn check_partition(partition: i32, producer: &ProducerInfo) -> Result
         "the topic has no partition {partition}: its partitions are 0 to {}",
         producer.partition_count - 1
     ))
-}
-
-/// Returns an upper bound on the bytes of a record in a batch.
-fn encoded_size(record: &NewRecord) -> usize {
-    let length = |part: &Option<RecordBytes>| part.as_deref().map_or(0, <[u8]>::len);
-    let headers =
-        record.headers.iter().map(|header| HEADER_OVERHEAD + header.key.len() + length(&header.value));
-    RECORD_OVERHEAD + length(&record.key) + length(&record.value) + headers.sum::<usize>()
 }

@@ -1,12 +1,14 @@
 //! `topic produce`: writes one record for each line of its input.
 //!
-//! [`input`] reads the lines of a chunk, and [`placement`] chooses their partitions with the result of [`recognition`].
-//! [`expiry_check`] and [`order_check`] find records that need a confirmation, and [`report`] states the outcome.
+//! [`input`] reads the lines of a portion, and [`placement`] chooses their partitions with the result of [`recognition`].
+//! [`expiry_check`] and [`order_check`] find records that need a confirmation. A [`backlog`] joins portions that
+//! are spread over many partitions, and [`report`] states the outcome.
 //!
 //! Must never: end without saying which lines were written; write an expired record, or join lines that end in CR,
 //! without a confirmation.
 
 mod args;
+mod backlog;
 mod expiry_check;
 mod input;
 mod order_check;
@@ -30,13 +32,17 @@ use crate::support::confirm::Risk;
 use crate::support::records::lines::Lines;
 use crate::support::records::notify;
 use crate::support::records::parse::Parser;
-use crate::support::records::writer::{Incomplete, Writer};
+use crate::support::records::writer::Writer;
 
 pub use args::ProduceArgs;
+use backlog::Backlog;
 use expiry_check::ExpiryCheck;
 use input::{Input, check_partition};
 use placement::Placement;
 use report::{Failure, Produced, describe};
+
+/// How long a backlog that is not full waits for input, in all.
+const LINGER: Duration = Duration::from_millis(100);
 
 impl ProduceArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
@@ -101,47 +107,69 @@ async fn copy(
     writer: &mut Writer<'_>,
     expiry: &mut ExpiryCheck<'_>,
 ) -> Result<(), Failure> {
-    let (console, is_structured) = (call.session.console, call.common.output.is_structured());
-    let (mut interrupted, stop) = (pin!(console.interrupted()), writer.stop);
+    let (mut interrupted, stop) = (pin!(call.session.console.interrupted()), writer.stop);
     loop {
-        let next_line = input.next_line();
-        let prepared = async {
-            let (lines, end) = input.chunk(placement).await;
-            recognition::learn(writer, placement, &lines).await?;
-            Ok((placement.place(lines)?, end))
-        };
-        let (chunk, end) = tokio::select! {
+        let first_line = input.next_line();
+        let (Backlog { chunk, expired, .. }, end) = tokio::select! {
             biased;
-            () = &mut interrupted => return Err(Failure::interrupted(next_line)),
-            prepared = prepared => prepared.map_err(|failure: Failure| Failure { next_line, ..failure })?,
+            () = &mut interrupted => return Err(Failure::interrupted(first_line)),
+            collected = collect(call, input, placement, writer, expiry) => collected,
         };
-        for note in input.warning.take().iter().chain(placement.new_notes()) {
-            notify(console, is_structured, note);
-        }
-        let mut expired = expiry.check(&chunk, next_line)?;
         let mut write = pin!(writer.write(chunk));
         let written = tokio::select! {
             biased;
-            written = &mut write => written,
             () = &mut interrupted => {
                 // The requests in flight are awaited, so that their outcome is known.
                 stop.set(true);
                 write.await
             }
+            written = &mut write => written,
         };
-        if let Err(Incomplete { not_written, unknown, .. }) = &written {
-            expired.retain(|line| !not_written.contains(line) && !unknown.contains(line));
-        }
-        expiry.written += expired.len() as u64;
         let next_line = match &end {
             Some(Err(failure)) => failure.next_line,
             _ => input.next_line(),
         };
-        written.map_err(|incomplete| Failure::incomplete(incomplete, next_line))?;
-        match end {
-            Some(end) => return end,
-            None if stop.get() => return Err(Failure::interrupted(next_line)),
-            None => {}
+        let failure = written.err().map(|incomplete| Failure::incomplete(incomplete, next_line));
+        let is_written = |line: &&u64| failure.as_ref().is_none_or(|failure| failure.is_written(**line));
+        expiry.written += expired.iter().filter(is_written).count() as u64;
+        match (failure, end) {
+            (Some(failure), _) => return Err(failure),
+            (None, Some(end)) => return end,
+            (None, None) if stop.get() => return Err(Failure::interrupted(next_line)),
+            (None, None) => {}
         }
+    }
+}
+
+/// Places and checks the portions that are written together. The second value is set if no further line may be written.
+async fn collect(
+    call: &Call<'_>,
+    input: &mut Input<'_>,
+    placement: &mut Placement<'_>,
+    writer: &Writer<'_>,
+    expiry: &mut ExpiryCheck<'_>,
+) -> (Backlog, Option<Result<(), Failure>>) {
+    let (mut backlog, mut linger) = (Backlog::default(), None);
+    loop {
+        let next_line = input.next_line();
+        let (lines, end) = input.portion(placement, linger.as_mut()).await;
+        let added = async {
+            recognition::learn(writer, placement, &lines).await?;
+            let portion = placement.place(lines)?;
+            for note in input.warning.take().iter().chain(placement.new_notes()) {
+                notify(call.session.console, call.common.output.is_structured(), note);
+            }
+            let expired = expiry.check(&portion, next_line)?;
+            backlog.add(portion, expired);
+            Ok::<_, Failure>(())
+        };
+        if let Err(failure) = added.await {
+            return (backlog, Some(Err(Failure { next_line, ..failure })));
+        }
+        if end.is_some() || backlog.is_full() || linger.get_or_insert(LINGER).is_zero() {
+            return (backlog, end);
+        }
+        // A file never makes the task wait, which a signal needs.
+        tokio::task::yield_now().await;
     }
 }

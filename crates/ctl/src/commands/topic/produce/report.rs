@@ -99,6 +99,12 @@ impl Failure {
         Self { code, message, exit_code: error.exit_code(), ..lines }
     }
 
+    /// Whether a line is known to be written.
+    pub(super) fn is_written(&self, line: u64) -> bool {
+        let is_in = |lines: &[u64]| lines.binary_search(&line).is_ok();
+        line < self.next_line && !is_in(&self.not_written_lines) && !is_in(&self.unknown_lines)
+    }
+
     fn describe(&self) -> String {
         let mut not_written = line_ranges(&self.not_written_lines);
         not_written.push(format!("{} and all after it", self.next_line));
@@ -151,8 +157,10 @@ mod tests {
     fn a_failure_names_every_line_that_is_missing_or_in_doubt() {
         let incomplete =
             Incomplete { not_written: vec![9, 10, 2, 3, 4, 6, 10, 7], unknown: vec![7, 5], error: None };
+        let failure = Failure::incomplete(incomplete, 11);
+        assert_eq!((1..=11).filter(|line| failure.is_written(*line)).collect::<Vec<_>>(), [1, 8]);
         assert_eq!(
-            Failure::incomplete(incomplete, 11).describe(),
+            failure.describe(),
             "Lines not written: 2-4, 6, 9 and all after it.\nLines that may have been written: 5, 7."
         );
     }
