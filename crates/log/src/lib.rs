@@ -85,7 +85,7 @@ pub use producers::{Producers, Sequenced, Verdict};
 pub use record_bytes::RecordBytes;
 pub use records::{Record, RecordSet};
 pub use retention::Retention;
-pub use search_filter::{JsonField, RecordHeader, SearchFilter};
+pub use search_filter::{FieldOperator, JsonField, RecordHeader, SearchFilter};
 pub use state::{AppliedEntry, ApplyError, Deleted, PartitionState, Position};
 pub use times::TimeIndex;
 pub use transactions::{Aborted, Participant, Transactions};

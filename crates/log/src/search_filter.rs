@@ -37,4 +37,35 @@ pub struct JsonField {
     pub path: Vec<String>,
     /// Its value: a string without its quotes, a number, `true`, `false` or `null`.
     pub value: String,
+    /// How the field is compared with `value`. Any other operator than `equal` needs feature level 20.
+    #[serde(default, skip_serializing_if = "is_equal")]
+    pub operator: FieldOperator,
+    /// Whether `value` is a string even if it looks like a number or a time. Needs feature level 20.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_literal: bool,
+}
+
+/// How a field is compared with a value. Numbers are ordered exactly, ISO 8601 times as instants, and other strings by
+/// code point.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum FieldOperator {
+    /// `=`
+    #[default]
+    Equal,
+    /// `!=`
+    NotEqual,
+    /// `<`
+    Less,
+    /// `<=`
+    LessOrEqual,
+    /// `>`
+    Greater,
+    /// `>=`
+    GreaterOrEqual,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_equal(operator: &FieldOperator) -> bool {
+    *operator == FieldOperator::Equal
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use chronik_log::search::Symbol;
 use chronik_util::screen::visible;
+use serde::Serialize;
 use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use crate::{Inconclusive, scalars};
@@ -25,22 +26,6 @@ pub(crate) enum Purpose {
     Output,
     /// A search, which tells numbers from strings and rounds nothing.
     Search,
-}
-
-/// A value of an enum as a search reads it. The null character keeps it apart from the objects of records.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct Symbol {
-    #[serde(rename = "\0name")]
-    pub name: String,
-    #[serde(rename = "\0number")]
-    pub number: i64,
-}
-
-impl Symbol {
-    /// Returns `None` for any other JSON.
-    pub fn parse(json: &str) -> Option<Self> {
-        json.starts_with(r#"{"\u0000name":"#).then(|| serde_json::from_str(json).ok())?
-    }
 }
 
 pub(crate) struct Json {

@@ -3,7 +3,7 @@
 //! [`Decoder`] reads the schema id (`wire`), fetches the schema with its references (`registry`), compiles it (`avro`,
 //! `protobuf`), keeps the result (`cache`), and writes the payload as JSON (`json`, `scalars`, `window`).
 //! `evidence` distinguishes ids from plain numbers. Protobuf schemas can also come from local files.
-//! [`search`] compares the fields of decoded values.
+//! A [`Page`] decodes many records together, and [`search`] compares the fields of decoded values.
 //!
 //! Must never: panic, overflow the stack or allocate without bound, whatever the record or the schema; put a credential into
 //! an error; return text that a terminal would obey.
@@ -13,6 +13,7 @@ mod cache;
 mod evidence;
 mod json;
 mod label;
+mod page;
 mod protobuf;
 mod registry;
 mod scalars;
@@ -37,6 +38,7 @@ use serde_json::value::RawValue;
 use crate::cache::{Cache, Entry, Lookup};
 use crate::evidence::{Evidence, Subjects, Verdict};
 use crate::json::Purpose;
+pub use crate::page::{Page, RawRecord};
 use crate::protobuf::local::LocalSchemas;
 pub use crate::protobuf::local::{MessageChoice, ProtoFiles};
 pub use crate::protobuf::prefix::Prefix;
@@ -44,7 +46,6 @@ pub use crate::registry::{Credentials, RegistryConfig, check_url};
 use crate::registry::{Registered, Registry};
 pub use crate::schema::Format;
 use crate::schema::Schema;
-use crate::wire::Framed;
 pub use crate::wire::{Field, SchemaId};
 use crate::worker::Worker;
 
@@ -101,11 +102,29 @@ pub type Decoding = Option<Result<Decoded, Undecoded>>;
 /// A key or value to decode.
 #[derive(Clone, Copy)]
 struct Input<'a> {
+    /// The index of its record in the page.
+    index: usize,
     purpose: Purpose,
     topic: &'a str,
     field: Field,
     bytes: &'a [u8],
     headers: &'a [RecordHeader],
+}
+
+impl Input<'_> {
+    fn id_in_header(self) -> Option<SchemaId> {
+        Some(wire::split_id(self.field.header(self.headers)?)?.0)
+    }
+
+    fn schema_id(self) -> Option<SchemaId> {
+        self.id_in_header().or_else(|| Some(wire::split_id(self.bytes)?.0))
+    }
+}
+
+/// Where the schema of a key or value comes from.
+enum SchemaOrigin<'a> {
+    Local(&'a Arc<Schema>),
+    Registry(&'a Registry, SchemaId),
 }
 
 /// Decodes keys and values with the schemas of one registry and of local files.
@@ -138,8 +157,7 @@ impl Decoder {
         self.registry.is_some()
     }
 
-    /// Decodes the key and the value of a record, and returns them in this order. The value's schema can show that the key
-    /// has one too.
+    /// Like [`Page::decode`], for a single record.
     pub async fn decode_record(
         &self,
         topic: &str,
@@ -147,15 +165,7 @@ impl Decoder {
         value: Option<&[u8]>,
         headers: &[RecordHeader],
     ) -> (Decoding, Decoding) {
-        let input = |field, bytes| Input { purpose: Purpose::Output, topic, field, bytes, headers };
-        let (value, entry) = match value {
-            Some(bytes) => self.decode_input(input(Field::Value, bytes), None).await,
-            None => (None, None),
-        };
-        let Some(bytes) = key else { return (None, value) };
-        let entry = entry.filter(|_| matches!(value, Some(Ok(_))));
-        let of_value = entry.as_ref().map(|entry| &entry.subjects);
-        (self.decode_input(input(Field::Key, bytes), of_value).await.0, value)
+        Page::new(Some(self), topic, [RawRecord { key, value, headers }]).decode(0).await
     }
 
     /// Decodes only the key or the value of a record with these headers.
@@ -166,64 +176,51 @@ impl Decoder {
         bytes: &[u8],
         headers: &[RecordHeader],
     ) -> Decoding {
-        self.decode_for(Purpose::Output, topic, field, bytes, headers).await
+        match field {
+            Field::Key => self.decode_record(topic, Some(bytes), None, headers).await.0,
+            Field::Value => self.decode_record(topic, None, Some(bytes), headers).await.1,
+        }
     }
 
-    async fn decode_for(
-        &self,
-        purpose: Purpose,
-        topic: &str,
-        field: Field,
-        bytes: &[u8],
-        headers: &[RecordHeader],
-    ) -> Decoding {
-        self.decode_input(Input { purpose, topic, field, bytes, headers }, None).await.0
+    fn schema_origin(&self, input: Input<'_>) -> Option<SchemaOrigin<'_>> {
+        let local = self.local.as_ref();
+        if let Some(schema) = local.and_then(|local| local.chosen(input.topic, input.field)) {
+            return Some(SchemaOrigin::Local(schema));
+        }
+        match self.registry.as_ref().zip(input.schema_id()) {
+            Some((registry, id)) => Some(SchemaOrigin::Registry(registry, id)),
+            None => local?.default_for(input.field).map(SchemaOrigin::Local),
+        }
     }
 
     /// Also returns the registry's schema, if one was tried. `of_value` has the subjects of a key's value.
     async fn decode_input(
         &self,
+        page: &mut Page<'_>,
         input: Input<'_>,
         of_value: Option<&Subjects>,
     ) -> (Decoding, Option<Arc<Entry>>) {
-        let Input { topic, field, bytes, headers, .. } = input;
-        let framed = wire::unframe(bytes, field.header(headers));
-        let chosen = self.local.as_ref().and_then(|local| local.chosen(topic, field));
-        let Some((registry, id)) = self.registry.as_ref().zip(framed.id).filter(|_| chosen.is_none()) else {
-            let Some(schema) = chosen.or_else(|| self.local.as_ref()?.default_for(field)) else {
-                return (None, None);
-            };
-            let decoded = self.run(schema, framed, input).await;
-            return (Some(decoded.map(|decoded| Decoded { local: true, ..decoded })), None);
+        let Input { topic, field, bytes, .. } = input;
+        let (registry, id) = match self.schema_origin(input) {
+            None => return (None, None),
+            Some(SchemaOrigin::Local(schema)) => {
+                let decoded = page.read(self, schema, input).await;
+                return (Some(decoded.map(|decoded| Decoded { local: true, ..decoded })), None);
+            }
+            Some(SchemaOrigin::Registry(registry, id)) => (registry, id),
         };
-        let is_in_header = framed.header_rest.is_some();
         let (decoded, entry) = match self.lookup(registry, id, field.subject(topic)).await {
-            Ok(entry) => (self.run(&entry.schema, framed, input).await, Some(entry)),
+            Ok(entry) => (page.read(self, &entry.schema, input).await, Some(entry)),
             Err(undecoded) => (Err(undecoded), None),
         };
         if registry.trusts_ids || entry.as_ref().is_some_and(|entry| entry.subjects.include(topic, field)) {
             return (Some(decoded), entry);
         }
-        let may_be_plain = !is_in_header
+        let may_be_plain = input.id_in_header().is_none()
             && (evidence::may_be_number(field, bytes)
                 || (field == Field::Key && entry.is_none() && evidence::is_improbable(id)));
         let doubt = Doubt { id, entry: entry.as_deref(), may_be_plain, of_value };
         (doubt.resolve(registry, input, decoded).await, entry)
-    }
-
-    async fn run(
-        &self,
-        schema: &Arc<Schema>,
-        framed: Framed,
-        input: Input<'_>,
-    ) -> Result<Decoded, Undecoded> {
-        let (Input { purpose, field, .. }, schema) = (input, Arc::clone(schema));
-        let (format, schema_id) = (schema.format(), framed.id);
-        let job = move || Ok((schema.decode(field, &framed, purpose)?, schema.id_of(framed)));
-        match self.worker.run(job).await {
-            Ok((data, schema_id)) => Ok(Decoded { format, schema_id, local: false, data, warning: None }),
-            Err(error) => Err(Undecoded::new(schema_id, &error)),
-        }
     }
 
     async fn lookup(&self, registry: &Registry, id: SchemaId, subject: String) -> Lookup {

@@ -19,8 +19,7 @@ impl Worker {
         let (jobs, queue) = mpsc::channel::<Box<dyn FnOnce() + Send>>();
         thread::Builder::new().name("decoder".into()).stack_size(STACK_BYTES).spawn(move || {
             for job in queue {
-                // Schemas are checked before a library sees them, so this is for faults that are not known yet.
-                let _ = catch_unwind(AssertUnwindSafe(job));
+                job();
             }
         })?;
         Ok(Self(jobs))
@@ -31,15 +30,20 @@ impl Worker {
         job: impl FnOnce() -> Result<T> + Send + 'static,
     ) -> Result<T> {
         let (sender, outcome) = oneshot::channel();
-        // A job that is not run, or that panics, drops its sender.
-        let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
+        // A job that is not run drops its sender.
+        let _ = self.0.send(Box::new(move || drop(sender.send(guarded(job)))));
         outcome.await.map_err(|_| anyhow!(FAILED))?
     }
 
     /// Like [`Self::run`], for the start of a program. Blocks.
     pub fn wait_for<T: Send + 'static>(&self, job: impl FnOnce() -> Result<T> + Send + 'static) -> Result<T> {
         let (sender, outcome) = mpsc::channel();
-        let _ = self.0.send(Box::new(move || drop(sender.send(job()))));
+        let _ = self.0.send(Box::new(move || drop(sender.send(guarded(job)))));
         outcome.recv().map_err(|_| anyhow!(FAILED))?
     }
+}
+
+/// Turns a panic into an error. Schemas are checked before a library sees them, so this is for faults that are not known yet.
+pub(crate) fn guarded<T>(job: impl FnOnce() -> Result<T>) -> Result<T> {
+    catch_unwind(AssertUnwindSafe(job)).unwrap_or_else(|_| Err(anyhow!(FAILED)))
 }

@@ -71,7 +71,7 @@ pub use audit::*;
 pub use backup::*;
 pub use chronik_acl::{Right, Role};
 pub use chronik_config::{ChangedValue, ConfigEntry, ConfigView};
-pub use chronik_log::{JsonField, RecordBytes, RecordHeader, SearchFilter};
+pub use chronik_log::{FieldOperator, JsonField, RecordBytes, RecordHeader, SearchFilter};
 pub use chronik_partitioner::Partitioning;
 pub use client::*;
 pub use cluster::*;

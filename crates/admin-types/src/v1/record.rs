@@ -118,7 +118,8 @@ pub struct RecordOffsets {
     pub partitions: Vec<PartitionOffsets>,
     /// The other requested partitions, by number.
     pub unavailable: Vec<UnavailablePartition>,
-    /// Whether a read may have `since_ms`, `until_ms` and `include_uncompared`, which need feature level 20.
+    /// Whether a read may have `since_ms`, `until_ms`, `include_uncompared`, and a field's `operator` and `is_literal`,
+    /// which need feature level 20.
     #[serde(default)]
     pub has_extended_reads: bool,
 }
@@ -169,7 +170,7 @@ pub struct ReadRecordsRequest {
     #[serde(default)]
     pub filter: Option<SearchFilter>,
     /// Also return the records whose values cannot be compared with the filter's `fields`, because they are no JSON
-    /// objects or arrays. They must still meet the other conditions.
+    /// objects or arrays, or a field has another type. They must still meet the other conditions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_uncompared: bool,
     /// Return only the records with a timestamp at or after this time, in milliseconds since 1970.

@@ -24,6 +24,7 @@ use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, SEARCH_RECORDS, WRITE_RECORDS};
 use chronik_kafka::Use;
 use chronik_kafka::backend::Identity;
+use chronik_node::data::record_access::PageJson;
 use chronik_util::blocking;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
@@ -113,7 +114,7 @@ async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Respo
         allow_topic(&call, &topic)?;
         note_caller(&call, &topic, Use::Read);
         let permit = acquire(&call.record_requests.pages, 1).await?;
-        Ok::<_, ApiError>((call.record_access.read(&topic, request, &call.caller).await?, permit))
+        Ok::<_, ApiError>((call.record_access.read_json(&topic, request, &call.caller).await?, permit))
     };
     let (page, permit) = match page.await {
         Ok(page) => page,
@@ -123,20 +124,19 @@ async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Respo
         }
     };
     access.succeed(partition, offset..page.next_offset);
-    let json = blocking::run(move || serde_json::to_vec(&page).ok()).await.flatten().ok_or_else(busy)?;
-    let body = Bytes::from_owner(PageBody { json, _permit: permit });
+    let body = Bytes::from_owner(PageBody { json: page, _permit: permit });
     Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
 }
 
 /// The JSON of a page, which counts against [`MAX_PAGES`] until it is sent.
 struct PageBody {
-    json: Vec<u8>,
+    json: PageJson,
     _permit: OwnedSemaphorePermit,
 }
 
 impl AsRef<[u8]> for PageBody {
     fn as_ref(&self) -> &[u8] {
-        &self.json
+        self.json.as_ref()
     }
 }
 

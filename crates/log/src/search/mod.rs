@@ -1,13 +1,21 @@
 //! The conditions of a search, prepared for many records.
+//!
+//! A [`Comparison`] tests one field: `document` follows its path, and `operand` compares numbers, times and strings.
+//! Leaders apply it to stored JSON (`json_field`), and `chronikctl` also to decoded values.
 
+mod comparison;
+mod document;
 mod json_field;
+mod operand;
 
 use crate::SearchFilter;
 use memchr::memmem::Finder;
 
 use crate::Record;
 use crate::records::headers;
+pub use comparison::{Comparison, Dialect, Incomparable, without_prefix};
 use json_field::FieldMatcher;
+pub use operand::{Symbol, is_invalid_time};
 
 /// The most conditions of a search. Each costs a pass over the records.
 pub const MAX_CONDITIONS: usize = 16;

@@ -5,10 +5,9 @@
 use std::fmt;
 
 use anyhow::Result;
-use chronik_log::RecordHeader;
 
 use super::{Condition, NotCompared, json_in, matches, require_no_schema};
-use crate::Decoder;
+use crate::{Page, RawRecord};
 
 /// The text that stands for [`Query::undecodable`] among conditions.
 const UNDECODABLE: &str = "undecodable";
@@ -40,22 +39,15 @@ impl Query {
     }
 
     /// Whether a record meets all conditions. One that is not met decides, even if another cannot be evaluated.
-    pub async fn matches(
-        &self,
-        decoder: Option<&Decoder>,
-        topic: &str,
-        key: Option<&[u8]>,
-        value: Option<&[u8]>,
-        headers: &[RecordHeader],
-    ) -> Result<bool, NotCompared> {
+    pub async fn matches(&self, page: &mut Page<'_>, index: usize) -> Result<bool, NotCompared> {
         let mut outcome = Ok(true);
         if self.undecodable {
-            outcome = is_undecodable(decoder, topic, key, value, headers).await;
+            outcome = is_undecodable(page, index).await;
         }
         if self.fields.is_empty() || outcome == Ok(false) {
             return outcome;
         }
-        if matches(&self.fields, decoder, topic, value, headers).await? { outcome } else { Ok(false) }
+        if matches(&self.fields, page, index).await? { outcome } else { Ok(false) }
     }
 }
 
@@ -67,19 +59,14 @@ impl fmt::Display for Query {
     }
 }
 
-async fn is_undecodable(
-    decoder: Option<&Decoder>,
-    topic: &str,
-    key: Option<&[u8]>,
-    value: Option<&[u8]>,
-    headers: &[RecordHeader],
-) -> Result<bool, NotCompared> {
-    let Some(decoder) = decoder else {
+async fn is_undecodable(page: &mut Page<'_>, index: usize) -> Result<bool, NotCompared> {
+    let RawRecord { value, headers, .. } = page.record(index);
+    if page.decoder.is_none() {
         let Some(value) = value.filter(|value| json_in(value).is_none()) else { return Ok(false) };
         return require_no_schema(value, headers).map(|()| true);
-    };
+    }
     let mut outcome = Ok(false);
-    let (of_key, of_value) = decoder.decode_record(topic, key, value, headers).await;
+    let (of_key, of_value) = page.decode(index).await;
     // Plain keys are usual beside values that have a schema, so only a value needs one.
     if value.is_some() && of_value.is_none() {
         return Ok(true);

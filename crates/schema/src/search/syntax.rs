@@ -5,25 +5,26 @@
 use std::str::FromStr;
 
 use anyhow::{Result, anyhow, bail};
+use chronik_log::search::{Comparison, is_invalid_time};
+use chronik_log::{FieldOperator, JsonField};
 use serde_json::Value;
 
-use super::operand::Operand;
-use super::{Condition, Operator};
+use super::Condition;
 
 const USAGE: &str = "use PATH=VALUE or one of != < <= > >=, such as customer.id=42 or items[0].price>9.50";
 /// The characters that turn a following `=` into another operator.
 const BEFORE_EQUALS: [char; 7] = ['!', '<', '>', '~', '^', '*', ':'];
 
-type Operators = [(&'static str, Operator)];
-const EQUALITY: &Operators = &[("=", Operator::Equal)];
+type Operators = [(&'static str, FieldOperator)];
+const EQUALITY: &Operators = &[("=", FieldOperator::Equal)];
 /// An operator comes before those that it begins with.
 const ALL: &Operators = &[
-    ("=", Operator::Equal),
-    ("!=", Operator::NotEqual),
-    ("<=", Operator::LessOrEqual),
-    (">=", Operator::GreaterOrEqual),
-    ("<", Operator::Less),
-    (">", Operator::Greater),
+    ("=", FieldOperator::Equal),
+    ("!=", FieldOperator::NotEqual),
+    ("<=", FieldOperator::LessOrEqual),
+    (">=", FieldOperator::GreaterOrEqual),
+    ("<", FieldOperator::Less),
+    (">", FieldOperator::Greater),
 ];
 
 impl FromStr for Condition {
@@ -32,28 +33,30 @@ impl FromStr for Condition {
     /// A text that is valid as `PATH=VALUE` is read as that, so a name before `=` may contain `<` and `>`.
     fn from_str(text: &str) -> Result<Self> {
         let (path, operator, value) = split(text, EQUALITY).or_else(|_| split(text, ALL))?;
-        let operand = if operator == Operator::Equal { Operand::new(value) } else { compared(value)? };
-        Ok(Self { text: text.to_owned(), path, operator, operand })
+        let (value, is_literal) =
+            if operator == FieldOperator::Equal { (value, false) } else { compared(value)? };
+        let field = JsonField { path, value: value.to_owned(), operator, is_literal };
+        Ok(Self { text: text.to_owned(), comparison: Comparison::new(&field), field })
     }
 }
 
-/// Reads the value after an operator other than `=`. A misread one would match records, so doubt is an error.
-fn compared(value: &str) -> Result<Operand> {
+/// Reads the value after an operator other than `=`, and whether it is literal. A misread one would match records, so
+/// doubt is an error.
+fn compared(value: &str) -> Result<(&str, bool)> {
     if let Some(literal) = value.strip_prefix('\\') {
-        return Ok(Operand::literal(literal));
+        return Ok((literal, true));
     }
-    let operand = Operand::new(value);
     let why = match foreign_syntax(value) {
         Some(why) => why,
         None if value.is_empty() => "the value is missing",
-        None if operand.is_invalid_time() => "write a time like 2024-02-29 or 2024-02-29T08:00:00+01:00",
-        None => return Ok(operand),
+        None if is_invalid_time(value) => "write a time like 2024-02-29 or 2024-02-29T08:00:00+01:00",
+        None => return Ok((value, false)),
     };
     Err(anyhow!(r"{why}; write \ before the value to take it literally"))
 }
 
 /// Splits a condition. A backslash makes the next character of the path part of a name.
-fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Operator, &'t str)> {
+fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, FieldOperator, &'t str)> {
     let rest = text.strip_prefix('$').filter(|rest| rest.starts_with(['.', '['])).unwrap_or(text);
     let mut rest = rest.strip_prefix('.').unwrap_or(rest);
     let (mut path, mut follows_wildcard) = (Vec::new(), false);
@@ -80,7 +83,7 @@ fn split<'t>(text: &'t str, operators: &Operators) -> Result<(Vec<String>, Opera
 }
 
 /// Splits `text` after the operator that it begins with.
-fn operator<'t>(text: &'t str, operators: &Operators) -> Option<(Operator, &'t str)> {
+fn operator<'t>(text: &'t str, operators: &Operators) -> Option<(FieldOperator, &'t str)> {
     operators.iter().find_map(|(sign, operator)| Some((*operator, text.strip_prefix(sign)?)))
 }
 

@@ -4,6 +4,7 @@
 
 mod avro;
 mod local;
+mod pages;
 mod protobuf;
 mod search;
 mod subjects;

@@ -1,16 +1,22 @@
 //! The syntax of conditions, and their meaning for JSON, Avro and Protobuf.
 
-use chronik_schema::Decoder;
+use chronik_log::search::Filter;
+use chronik_log::{Record, SearchFilter};
 use chronik_schema::search::{Condition, NotCompared, Query, matches};
+use chronik_schema::{Decoder, Page, RawRecord};
 use proptest::prelude::*;
 use serde_json::json;
 
 use crate::Mock;
 
+fn page<'a>(decoder: Option<&'a Decoder>, key: Option<&'a [u8]>, value: Option<&'a [u8]>) -> Page<'a> {
+    Page::new(decoder, "t", [RawRecord { key, value, headers: &[] }])
+}
+
 /// Returns `yes`, `no`, or why the value was not compared. `&` separates conditions.
 async fn outcome(decoder: Option<&Decoder>, value: &[u8], conditions: &str) -> String {
     let conditions: Vec<Condition> = conditions.split('&').map(|text| text.parse().unwrap()).collect();
-    match matches(&conditions, decoder, "t", Some(value), &[]).await {
+    match matches(&conditions, &mut page(decoder, None, Some(value)), 0).await {
         Ok(is_match) => if is_match { "yes" } else { "no" }.to_owned(),
         Err(why) => why.to_string(),
     }
@@ -23,6 +29,12 @@ pub(crate) async fn check(decoder: Option<&Decoder>, value: &[u8], cases: &[(&st
             let fits =
                 if ["yes", "no"].contains(expected) { found == *expected } else { found.contains(expected) };
             assert!(fits, "{conditions}: {found}, not {expected}");
+            // Leaders drop the mismatches among plain JSON, and nothing else.
+            let is_sent = is_sent(value, conditions);
+            assert!(
+                if decoder.is_none() { is_sent == (found != "no") } else { is_sent },
+                "{conditions}: {found}"
+            );
         }
     }
 }
@@ -41,7 +53,7 @@ fn an_equality_is_a_path_and_a_value() {
         ("a->b.<c=1>=2", "a->b/<c", "1>=2"),
         (r"a=\x", "a", r"\x"),
     ] {
-        let parsed = text.parse::<Condition>().unwrap().for_nodes().unwrap();
+        let parsed = text.parse::<Condition>().unwrap().for_nodes().clone();
         assert_eq!((&*parsed.path.join("/"), &*parsed.value), (path, value), "{text}");
     }
 }
@@ -69,6 +81,15 @@ fn unsupported_syntax_is_rejected_with_its_cause() {
             assert!(error.contains(cause), "{text}: {error}");
         }
     }
+}
+
+/// Whether a leader sends a record with this value.
+fn is_sent(value: &[u8], conditions: &str) -> bool {
+    let fields =
+        conditions.split('&').map(|text| text.parse::<Condition>().unwrap().for_nodes().clone()).collect();
+    let request = serde_json::to_string(&SearchFilter { fields, ..SearchFilter::default() }).unwrap();
+    let record = Record { offset_delta: 0, timestamp: 0, key: None, value: Some(value) };
+    Filter::new(&serde_json::from_str(&request).unwrap(), true).matches(&record, &[])
 }
 
 #[tokio::test]
@@ -124,8 +145,8 @@ async fn a_value_that_cannot_be_read_is_never_a_mismatch() {
         check(None, value, &[(reason, "a=1 a!=1 a>1")]).await;
     }
     let condition = ["a!=1".parse().unwrap()];
-    assert_eq!(matches(&condition, None, "t", None, &[]).await, Ok(false));
-    assert_eq!(matches(&condition, None, "t", Some(b"x"), &[]).await, Err(NotCompared::NotJson));
+    assert_eq!(matches(&condition, &mut page(None, None, None), 0).await, Ok(false));
+    assert_eq!(matches(&condition, &mut page(None, None, Some(b"x")), 0).await, Err(NotCompared::NotJson));
 
     let down = Mock::new(|_| (500, String::new()));
     check(Some(&down.decoder), b"\0\0\0\0\x01\x02", &[("HTTP status 500", "a=1")]).await;
@@ -186,7 +207,7 @@ async fn a_record_is_undecodable_only_by_its_own_fault() {
         (None, None, text, Some(true)),
         (None, None, good, None),
     ] {
-        assert_eq!(query.matches(decoder, "t", key, value, &[]).await.ok(), expected, "{value:?}");
+        assert_eq!(query.matches(&mut page(decoder, key, value), 0).await.ok(), expected, "{value:?}");
     }
 }
 
@@ -204,6 +225,16 @@ proptest! {
             let found = runtime.block_on(outcome(None, value.as_bytes(), &format!("n{operator}{b}e-{shift}")));
             prop_assert_eq!(found, if is_met { "yes" } else { "no" });
         }
+    }
+
+    #[test]
+    fn a_leader_drops_only_what_does_not_match(
+        value in r#"[ \x0c]?(\{"a":|\[){1,2}(1|3|"x"|"\\ud800"|null|01|\{\})(,"a":2|,2|,"b":.)?[\]}]{1,2}[ x]?"#,
+        condition in r"(a|a\.a|a\[0\]|\[\*\])(=|!=|>|<=)(2|x)",
+    ) {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let found = runtime.block_on(outcome(None, value.as_bytes(), &condition));
+        prop_assert_eq!(is_sent(value.as_bytes(), &condition), found != "no");
     }
 
     #[test]

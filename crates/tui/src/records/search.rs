@@ -8,8 +8,8 @@ use std::ops::Range;
 
 use anyhow::{Result, bail};
 use chronik_admin_types::v1::{RecordView, SkippedOffsets};
-use chronik_schema::Decoder;
 use chronik_schema::search::{NotCompared, Query};
+use chronik_schema::{Decoder, Page, RawRecord};
 use chronik_util::units::count;
 
 use super::seek::{Log, Source};
@@ -110,6 +110,10 @@ pub(super) async fn search(
     Ok(log.found(found))
 }
 
+fn raw(record: &RecordView) -> RawRecord<'_> {
+    RawRecord { key: record.key.as_deref(), value: record.value.as_deref(), headers: &record.headers }
+}
+
 impl Search<'_> {
     /// Returns the first match in the direction of the search. Only the records before it count as not compared.
     async fn nearest_in(
@@ -127,19 +131,14 @@ impl Search<'_> {
             let deleted = page.skipped.iter().filter(|skipped| skipped.code == SkippedOffsets::DELETED);
             progress.deleted +=
                 deleted.map(|skipped| skipped.end_offset.abs_diff(skipped.offset)).sum::<u64>();
-            for record in page.records {
-                let value = record.value.as_deref();
+            let mut decoded = Page::new(self.decoder, &log.name.topic, page.records.iter().map(raw));
+            for (index, record) in page.records.iter().enumerate() {
                 progress.records += 1;
-                progress.bytes += value.map_or(0, |value| value.len() as u64);
-                let key = record.key.as_deref();
-                match self
-                    .conditions
-                    .matches(self.decoder, &log.name.topic, key, value, &record.headers)
-                    .await
-                {
-                    Ok(true) if self.is_forward => return Ok((Some(record), progress)),
+                progress.bytes += record.value.as_ref().map_or(0, |value| value.len() as u64);
+                match self.conditions.matches(&mut decoded, index).await {
+                    Ok(true) if self.is_forward => return Ok((Some(record.clone()), progress)),
                     Ok(true) => {
-                        (found, progress.uncompared, progress.example) = (Some(record), 0, None);
+                        (found, progress.uncompared, progress.example) = (Some(record.clone()), 0, None);
                         continue;
                     }
                     Ok(false) => {}
@@ -149,7 +148,7 @@ impl Search<'_> {
                     }
                 }
                 if self.is_forward || progress.furthest.is_none() {
-                    progress.furthest = Some(record);
+                    progress.furthest = Some(record.clone());
                 }
             }
         }

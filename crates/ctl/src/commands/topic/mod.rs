@@ -58,7 +58,7 @@ pub enum TopicCommand {
     /// Find records by key, text, header or field; needs the right records:read
     ///
     /// A record must meet all conditions. The partitions' leaders search their logs and send only the matches,
-    /// except that chronikctl itself applies comparisons and decodes Avro and Protobuf for --field. The other
+    /// except that chronikctl itself decodes and compares Avro and Protobuf for --field. The other
     /// conditions apply to the raw bytes. Progress, and a summary of what was and was not read, go to standard error.
     Search(SearchArgs),
     /// Write one record for each line of the input; needs the right records:write

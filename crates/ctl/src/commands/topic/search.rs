@@ -1,5 +1,5 @@
 //! `topic search`: prints the records that meet some conditions. The partitions' leaders do the search, except
-//! for comparisons and decoded fields.
+//! for decoded fields.
 
 use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{RecordBytes, SearchFilter};

@@ -49,8 +49,7 @@ mod tests {
 
     #[test]
     fn text_that_looks_like_syntax_is_ambiguous() {
-        let of_field =
-            |text: &str| ambiguity(&[text.parse::<Condition>().unwrap().for_nodes().unwrap()], &[]);
+        let of_field = |text: &str| ambiguity(&[text.parse::<Condition>().unwrap().for_nodes().clone()], &[]);
         let of_header = |text| ambiguity(&[], &[header(text)]);
         for text in ["a==1", "a=~x", "a=\"x\"", "a=x*", "a=[1]", "a=1 && b=2", "a.-1=x", "/a/b=1", "len(a)=1"]
         {

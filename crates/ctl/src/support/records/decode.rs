@@ -1,10 +1,9 @@
 //! Decodes the key and the value of a record with the schema registry or local schemas, if there are any.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use chronik_admin_types::v1::RecordView;
-use chronik_schema::{Decoded, Decoder, Decoding, Undecoded};
+use chronik_schema::{Decoded, Decoder, Decoding, Page, RawRecord, Undecoded};
 use serde::Serialize;
 
 /// How many different reasons are reported on standard error.
@@ -25,36 +24,37 @@ pub(super) struct Parts {
     pub value: Option<Part>,
 }
 
-pub(super) struct RecordDecoder {
-    decoder: Arc<Decoder>,
-    topic: String,
+impl Parts {
+    pub(super) async fn decode(page: &mut Page<'_>, index: usize) -> Self {
+        let (key, value) = page.decode(index).await;
+        let part = |decoding: Decoding| Some(decoding?.map_or_else(Part::Undecoded, Part::Decoded));
+        Self { key: part(key), value: part(value) }
+    }
+}
+
+/// Prepares records for decoding and searching.
+pub(super) fn page<'a>(decoder: Option<&'a Decoder>, topic: &'a str, records: &'a [RecordView]) -> Page<'a> {
+    let raw = |record: &'a RecordView| RawRecord {
+        key: record.key.as_deref(),
+        value: record.value.as_deref(),
+        headers: &record.headers,
+    };
+    Page::new(decoder, topic, records.iter().map(raw))
+}
+
+/// The failures of decoding that the user has been informed of.
+#[derive(Default)]
+pub(super) struct Failures {
     reported: BTreeSet<String>,
     has_decoded_value: bool,
     /// The partition and the offset of the first value without a schema.
     first_plain: Option<(i32, i64)>,
 }
 
-impl RecordDecoder {
-    pub(super) fn new(decoder: Arc<Decoder>, topic: &str) -> Self {
-        Self {
-            decoder,
-            topic: topic.to_owned(),
-            reported: BTreeSet::new(),
-            has_decoded_value: false,
-            first_plain: None,
-        }
-    }
-
-    pub(super) async fn decode(&self, record: &RecordView) -> Parts {
-        let (key, value) = (record.key.as_deref(), record.value.as_deref());
-        let (key, value) = self.decoder.decode_record(&self.topic, key, value, &record.headers).await;
-        let part = |decoding: Decoding| Some(decoding?.map_or_else(Part::Undecoded, Part::Decoded));
-        Parts { key: part(key), value: part(value) }
-    }
-
+impl Failures {
     /// Returns a message for each reason that has not been reported yet, for formats that have no place for reasons.
     /// These also print plain values like decoded ones, so the first plain value is reported once there are both.
-    pub(super) fn new_failures(&mut self, record: &RecordView, parts: &Parts) -> Vec<String> {
+    pub(super) fn new_messages(&mut self, record: &RecordView, parts: &Parts) -> Vec<String> {
         let mut messages = Vec::new();
         for (name, part) in [("key", &parts.key), ("value", &parts.value)] {
             let (state, reason) = match part {

@@ -6,7 +6,7 @@ use chronik_admin_types::v1::{DiscardedRange, IsolationLevel, ReadRecordsRequest
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::units::count;
 
-use super::decode::{Parts, RecordDecoder};
+use super::decode::{self, Failures, Parts};
 use super::print::{PrintArgs, Printer};
 use super::{notify, stdout};
 use crate::support::INCOMPLETE;
@@ -34,20 +34,18 @@ pub(crate) async fn print_discarded(
         } else {
             None
         };
-        let mut decoder = decoder.map(|decoder| RecordDecoder::new(decoder.into(), topic));
+        let mut failures = Failures::default();
         for range in of_topic {
             let mut offset = range.first_offset;
             while offset <= range.last_offset {
                 let page = client.read_records(topic, &request(range, offset)).await?;
-                for record in &page.records {
-                    let (mut parts, mut out) = (Parts::default(), Vec::new());
-                    if let Some(decoder) = &mut decoder {
-                        parts = decoder.decode(record).await;
-                        let failures = decoder.new_failures(record, &parts);
-                        failures
-                            .iter()
-                            .filter(|_| !printer.shows_reasons())
-                            .for_each(|failure| note(failure));
+                let mut decoded = decode::page(decoder.as_ref(), topic, &page.records);
+                for (index, record) in page.records.iter().enumerate() {
+                    let (parts, mut out) = (Parts::decode(&mut decoded, index).await, Vec::new());
+                    if !printer.shows_reasons() {
+                        for message in failures.new_messages(record, &parts) {
+                            note(&message);
+                        }
                     }
                     printer.print(record, &parts, &mut out)?;
                     if !stdout::write(&out)? {

@@ -1,17 +1,19 @@
 //! Applies `--field` and `--undecodable` to the records that the nodes send, and counts those that cannot be compared.
 //!
-//! Nodes know no schemas, and only `=`. They drop the JSON values that fail such a condition, and send all others.
+//! Nodes know no schemas. They drop the JSON values that fail a condition, and send all others.
 //!
 //! Must never: drop a record that was not compared without counting it.
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{JsonField, RecordView, SearchFilter};
+use chronik_admin_types::v1::{FieldOperator, JsonField, RecordView, SearchFilter};
 use chronik_log::search::{MAX_CONDITIONS, conditions};
-use chronik_schema::Decoder;
-use chronik_schema::search::{self, Condition, NotCompared, Query};
+use chronik_schema::search::{self, Condition, Query};
+use chronik_schema::{Decoder, Page};
 use chronik_util::units::count;
 use serde::Serialize;
+
+use super::decode;
 
 /// How many different reasons are counted separately.
 const MAX_REASONS: usize = 10;
@@ -48,13 +50,19 @@ impl FieldSearch {
         Self { query, decoder, absent, examined: 0 }
     }
 
-    /// Notes which of the paths a record has.
-    pub(super) async fn examine(&mut self, topic: &str, record: &RecordView) {
-        let (decoder, value) = (self.decoder.as_deref(), record.value.as_deref());
-        let mut is_compared = value.is_some();
+    /// Notes which of the paths some records have.
+    pub(super) async fn examine(&mut self, topic: &str, records: &[RecordView]) {
+        let decoder = self.decoder.clone();
+        let mut page = decode::page(decoder.as_deref(), topic, records);
+        for (index, record) in records.iter().enumerate() {
+            self.examine_record(&mut page, index, record).await;
+        }
+    }
+
+    async fn examine_record(&mut self, page: &mut Page<'_>, index: usize, record: &RecordView) {
+        let mut is_compared = record.value.is_some();
         for path in std::mem::take(&mut self.absent) {
-            let found =
-                search::matches(std::slice::from_ref(&path), decoder, topic, value, &record.headers).await;
+            let found = search::matches(std::slice::from_ref(&path), page, index).await;
             is_compared &= found.is_ok();
             self.absent.extend((found != Ok(true)).then_some(path));
         }
@@ -74,13 +82,17 @@ impl FieldSearch {
 
     /// Returns the conditions with `=`.
     pub(super) fn equalities(&self) -> Vec<JsonField> {
-        self.query.fields.iter().filter_map(Condition::for_nodes).collect()
+        self.for_nodes().filter(|field| field.operator == FieldOperator::Equal).collect()
     }
 
-    /// Adds as many conditions with `=` to the filter of the nodes as these accept.
-    pub(super) fn add_equalities_to(&self, filter: &mut SearchFilter) {
+    /// Adds as many conditions to the filter of the nodes as these accept.
+    pub(super) fn add_conditions_to(&self, filter: &mut SearchFilter) {
         let accepted = MAX_CONDITIONS.saturating_sub(conditions(filter));
-        filter.fields.extend(self.equalities().into_iter().take(accepted));
+        filter.fields.extend(self.for_nodes().take(accepted));
+    }
+
+    fn for_nodes(&self) -> impl Iterator<Item = JsonField> {
+        self.query.fields.iter().map(Condition::for_nodes).cloned()
     }
 
     /// Whether every record that the nodes send is a match.
@@ -88,40 +100,60 @@ impl FieldSearch {
         self.query.is_empty()
     }
 
-    /// Whether a record meets the conditions.
-    pub(super) async fn evaluate(&self, topic: &str, record: &RecordView) -> Result<bool, NotCompared> {
-        let (key, value) = (record.key.as_deref(), record.value.as_deref());
-        self.query.matches(self.decoder.as_deref(), topic, key, value, &record.headers).await
-    }
-
-    /// Like [`Self::evaluate`]. If the outcome is unknown, the record is counted in `uncompared`.
-    pub(super) async fn matches(
-        &mut self,
-        topic: &str,
-        record: &RecordView,
-        uncompared: &mut Vec<Uncompared>,
-    ) -> bool {
-        if self.is_empty() {
-            return true;
-        }
-        self.examine(topic, record).await;
-        let mut reason = match self.evaluate(topic, record).await {
-            Ok(is_match) => return is_match,
-            Err(why) => why.to_string(),
-        };
-        if uncompared.len() >= MAX_REASONS && uncompared.iter().all(|known| known.reason != reason) {
-            OTHER_REASONS.clone_into(&mut reason);
-        }
-        match uncompared.iter_mut().find(|known| known.reason == reason) {
-            Some(known) => known.records += 1,
-            None => uncompared.push(Uncompared {
-                records: 1,
-                partition: record.partition,
-                offset: record.offset,
-                reason,
-            }),
+    /// Whether any record meets the conditions, or cannot be compared.
+    pub(super) async fn may_have_match(&self, topic: &str, records: &[RecordView]) -> bool {
+        let mut page = decode::page(self.decoder.as_deref(), topic, records);
+        for index in 0..records.len() {
+            if self.query.matches(&mut page, index).await != Ok(false) {
+                return true;
+            }
         }
         false
+    }
+
+    /// Keeps up to `limit` records that meet the conditions, and counts in `uncompared` those whose outcome is unknown.
+    /// Returns the offset of the first record that was left out because of the limit.
+    pub(super) async fn keep_matches(
+        &mut self,
+        topic: &str,
+        records: &mut Vec<RecordView>,
+        limit: Option<u64>,
+        uncompared: &mut Vec<Uncompared>,
+    ) -> Option<i64> {
+        let decoder = self.decoder.clone();
+        let mut page = decode::page(decoder.as_deref(), topic, records);
+        let (mut outcomes, mut matches) = (Vec::with_capacity(records.len()), 0);
+        for (index, record) in records.iter().enumerate() {
+            if limit == Some(matches) {
+                break;
+            }
+            self.examine_record(&mut page, index, record).await;
+            let is_match = self.query.matches(&mut page, index).await.unwrap_or_else(|why| {
+                count_uncompared(uncompared, record, why.to_string());
+                false
+            });
+            matches += u64::from(is_match);
+            outcomes.push(is_match);
+        }
+        let first_left_out = records.get(outcomes.len()).map(|record| record.offset);
+        let mut outcomes = outcomes.into_iter();
+        records.retain(|_| outcomes.next() == Some(true));
+        first_left_out
+    }
+}
+
+fn count_uncompared(uncompared: &mut Vec<Uncompared>, record: &RecordView, mut reason: String) {
+    if uncompared.len() >= MAX_REASONS && uncompared.iter().all(|known| known.reason != reason) {
+        OTHER_REASONS.clone_into(&mut reason);
+    }
+    match uncompared.iter_mut().find(|known| known.reason == reason) {
+        Some(known) => known.records += 1,
+        None => uncompared.push(Uncompared {
+            records: 1,
+            partition: record.partition,
+            offset: record.offset,
+            reason,
+        }),
     }
 }
 
@@ -138,10 +170,14 @@ mod tests {
         ] {
             let query = Query { fields: vec![condition.parse().unwrap()], undecodable: false };
             let (mut search, mut uncompared) = (FieldSearch::new(query, None), Vec::new());
-            for (offset, value) in (0..).zip([r#"{"a":1}"#].iter().chain(values)) {
-                let record = RecordView { offset, value: Some((*value).into()), ..RecordView::default() };
-                assert_eq!(search.matches("t", &record, &mut uncompared).await, offset == 0);
-            }
+            let record = |(offset, value): (i64, &&str)| RecordView {
+                offset,
+                value: Some((*value).into()),
+                ..RecordView::default()
+            };
+            let mut records = (0..).zip([r#"{"a":1}"#].iter().chain(values)).map(record).collect();
+            assert_eq!(search.keep_matches("t", &mut records, None, &mut uncompared).await, None);
+            assert!(matches!(records[..], [RecordView { offset: 0, .. }]));
             assert_eq!(uncompared.len(), lines.len());
             for (found, expected) in uncompared.iter().zip(lines) {
                 assert!(found.line().contains(expected), "{}", found.line());

@@ -1,18 +1,21 @@
 //! Reads, searches and writes records for the admin API. Any node accepts a request, and the partition's leader
 //! executes it, so a search sends only its matches over the network.
 //!
-//! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match;
+//! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match, and
+//!   [`page_json`] encodes;
 //! - [`write`]: one batch, through the same checks as a Kafka producer's;
 //! - [`partitioning`]: where the topic's producers put keys.
 //!
 //! Must never: decompress or examine records on a thread that serves requests, or log their contents.
 
 mod offsets;
+mod page_json;
 mod partitioning;
 mod read;
 mod scanner;
 mod write;
 
+pub use page_json::PageJson;
 pub(crate) use scanner::AuthoredPage;
 
 use std::sync::Arc;
@@ -94,7 +97,7 @@ fn same_topic<'a>(
     Ok(topic)
 }
 
-/// Whether every leader accepts a period and `include_uncompared`. A node of level 19 rejects these fields.
+/// Whether every leader accepts a period, `include_uncompared` and operators. A node of level 19 rejects these fields.
 fn has_extended_reads(image: &MetadataImage) -> bool {
     image.level() >= SAFEGUARD_LEVEL
 }

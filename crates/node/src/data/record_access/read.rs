@@ -8,18 +8,20 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_admin_types::ErrorCode::{InvalidFilter, InvalidOffset};
-use chronik_admin_types::v1::{IsolationLevel, ReadRecordsRequest, RecordPage};
+use chronik_admin_types::v1::{FieldOperator, IsolationLevel, JsonField, ReadRecordsRequest, RecordPage};
 use chronik_util::blocking;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
+use super::page_json::PageJson;
 use super::scanner::{AuthoredPage, Scanner};
 use super::{RecordAccess, has_extended_reads, partition_unavailable, same_topic};
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, invalid, partition_named};
 use chronik_cluster::calls::{Method, PeerError, Raw, json_call, write_json};
 use chronik_log::search;
+use chronik_metadata::BrokerId;
 use chronik_partition::{Isolation, ReadError, Slice};
 use chronik_raft::GroupId;
 
@@ -43,10 +45,43 @@ const INTERRUPTED: &str = "the read was interrupted";
 pub struct ReadCall {
     group: GroupId,
     request: ReadRecordsRequest,
+    /// Whether a page may be returned as a [`PageJson`]. A node of 2.6 ignores this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    accepts_page_json: bool,
 }
 
-// The reply is the JSON of a page or of its error, which both sides convert on a thread that serves no requests.
+// The reply is a `PageJson`, or the JSON of a page or of its error. It is converted on a thread that serves no requests.
 json_call!(Method::ReadRecords, ReadCall => Bytes, Raw);
+
+/// A page as its leader has returned it.
+enum LeaderPage {
+    Local(AuthoredPage),
+    Remote { leader: BrokerId, reply: Bytes },
+}
+
+impl LeaderPage {
+    async fn into_page<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
+        self,
+    ) -> Result<Page, String> {
+        let (leader, reply) = match self {
+            Self::Local(page) => return Ok(page.into()),
+            Self::Remote { leader, reply } => (leader, reply),
+        };
+        // A parser's message could quote a record.
+        let page = blocking::run(move || serde_json::from_slice(&reply).ok()).await.flatten();
+        page.unwrap_or_else(|| Err(format!("the response of its leader, node {leader}, is malformed")))
+    }
+
+    async fn into_json(self) -> Result<PageJson, String> {
+        if let Self::Remote { reply, .. } = &self
+            && let Some(json) = PageJson::from_reply(reply)
+        {
+            return Ok(json);
+        }
+        let page: RecordPage = self.into_page().await?;
+        blocking::run(move || PageJson::new(&page).ok()).await.flatten().ok_or_else(|| INTERRUPTED.into())
+    }
+}
 
 impl RecordAccess {
     /// Reads one page of a topic's records on behalf of `caller`.
@@ -66,43 +101,61 @@ impl RecordAccess {
         request: ReadRecordsRequest,
         caller: &Caller,
     ) -> Result<Page, ServiceError> {
-        let partition = request.partition;
+        let (partition, call) = (request.partition, self.read_call(topic, request, caller)?);
+        let page = async { self.read_at_leader(call).await?.into_page().await };
+        page.await.map_err(|reason| partition_unavailable(topic, partition, &reason))
+    }
+
+    /// Like [`Self::read`], for a response. Only the leader encodes the page.
+    pub async fn read_json(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+        caller: &Caller,
+    ) -> Result<PageJson, ServiceError> {
+        let (partition, call) = (request.partition, self.read_call(topic, request, caller)?);
+        let json = async {
+            self.read_at_leader(ReadCall { accepts_page_json: true, ..call }).await?.into_json().await
+        };
+        json.await.map_err(|reason| partition_unavailable(topic, partition, &reason))
+    }
+
+    /// Checks a request, and finds its partition.
+    fn read_call(
+        &self,
+        topic: &str,
+        request: ReadRecordsRequest,
+        caller: &Caller,
+    ) -> Result<ReadCall, ServiceError> {
         let image = self.context.metadata.image();
         check(&request, has_extended_reads(&image))?;
         same_topic(&image, topic, request.topic_id.as_deref(), caller)?;
-        let group = partition_named(&image, topic, partition, caller)?.group;
-        drop(image);
-        let page = self.read_at_leader(ReadCall { group, request }).await;
-        page.map_err(|reason| partition_unavailable(topic, partition, &reason))
+        let group = partition_named(&image, topic, request.partition, caller)?.group;
+        Ok(ReadCall { group, request, accepts_page_json: false })
     }
 
-    async fn read_at_leader<Page: From<AuthoredPage> + DeserializeOwned + Send + 'static>(
-        &self,
-        call: ReadCall,
-    ) -> Result<Page, String> {
+    async fn read_at_leader(&self, call: ReadCall) -> Result<LeaderPage, String> {
         let leader = self.leader(call.group)?;
         // The reply to a call is JSON, which a local read does not need.
         if leader == self.context.id() {
-            return self.read_here(call).await.map(Page::from);
+            return self.read_here(call).await.map(LeaderPage::Local);
         }
-        let reply = self
-            .context
-            .caller
-            .call_node(leader, call, CALL_TIMEOUT)
-            .await
-            .map_err(|error| error.to_string())?;
-        // A parser's message could quote a record.
-        let page = blocking::run(move || serde_json::from_slice(&reply).ok()).await.flatten();
-        page.unwrap_or_else(|| Err(format!("the response of its leader, node {leader}, is malformed")))
+        let reply = self.context.caller.call_node(leader, call, CALL_TIMEOUT).await;
+        Ok(LeaderPage::Remote { leader, reply: reply.map_err(|error| error.to_string())? })
     }
 
     /// Reads a page for another node.
     pub async fn read_for_peer(self: Arc<Self>, call: ReadCall) -> Result<Bytes, PeerError> {
+        let accepts_page_json = call.accepts_page_json;
         let page = self.read_here(call).await;
-        blocking::run(move || write_json(&page)).await.ok_or(INTERRUPTED)?.map_err(PeerError::other)
+        let encode = move || match &page {
+            Ok(authored) if accepts_page_json => Ok(PageJson::new(&authored.page)?.into_reply()),
+            _ => write_json(&page),
+        };
+        blocking::run(encode).await.ok_or(INTERRUPTED)?.map_err(PeerError::other)
     }
 
-    async fn read_here(&self, ReadCall { group, request }: ReadCall) -> Result<AuthoredPage, String> {
+    async fn read_here(&self, ReadCall { group, request, .. }: ReadCall) -> Result<AuthoredPage, String> {
         let partition = self.led(group).await?;
         // With an end of the period, the rest of the log is examined, although it has few records to return.
         let is_search = request.filter.is_some() || request.until_ms.is_some();
@@ -168,9 +221,13 @@ pub(super) fn end_offset(bounds: &Slice, isolation: IsolationLevel) -> i64 {
 }
 
 fn check(request: &ReadRecordsRequest, has_extended_reads: bool) -> Result<(), ServiceError> {
-    let is_extended = request.since_ms.is_some() || request.until_ms.is_some() || request.include_uncompared;
+    let is_comparison = |field: &JsonField| field.operator != FieldOperator::Equal || field.is_literal;
+    let is_extended = request.since_ms.is_some()
+        || request.until_ms.is_some()
+        || request.include_uncompared
+        || request.filter.iter().flat_map(|filter| &filter.fields).any(is_comparison);
     if is_extended && !has_extended_reads {
-        let message = "since_ms, until_ms and include_uncompared need feature level 20";
+        let message = "since_ms, until_ms, include_uncompared, operator and is_literal need feature level 20";
         return Err(invalid(
             InvalidFilter,
             message,
@@ -185,4 +242,37 @@ fn check(request: &ReadRecordsRequest, has_extended_reads: bool) -> Result<(), S
         return Err(invalid(InvalidFilter, message, "use fewer conditions"));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use chronik_admin_types::v1::RecordView;
+
+    use super::*;
+
+    fn page() -> RecordPage {
+        let record = RecordView { offset: 6, value: Some("value".into()), ..RecordView::default() };
+        RecordPage { records: vec![record], next_offset: 7, ..RecordPage::default() }
+    }
+
+    async fn forward(reply: Bytes) -> Result<PageJson, String> {
+        LeaderPage::Remote { leader: 1, reply }.into_json().await
+    }
+
+    #[tokio::test]
+    async fn no_byte_of_a_forwarded_page_is_copied() {
+        let reply = PageJson::new(&page()).unwrap().into_reply();
+        let forwarded = forward(reply.clone()).await.unwrap();
+        assert_eq!(forwarded.as_ref().as_ptr_range().end, reply.as_ptr_range().end);
+        assert_eq!((forwarded.as_ref(), forwarded.next_offset), (&*write_json(&page()).unwrap(), 7));
+    }
+
+    #[tokio::test]
+    async fn an_error_and_the_page_of_an_older_leader_are_converted() {
+        let reply = |result: Result<RecordPage, &str>| write_json(&result).unwrap();
+        let forwarded = forward(reply(Ok(page()))).await.unwrap();
+        assert_eq!((forwarded.as_ref(), forwarded.next_offset), (&*write_json(&page()).unwrap(), 7));
+        assert_eq!(forward(reply(Err("no leader"))).await.err().unwrap(), "no leader");
+        assert!(forward(Bytes::from_static(b"\0\0")).await.err().unwrap().contains("malformed"));
+    }
 }

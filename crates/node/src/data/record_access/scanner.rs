@@ -295,7 +295,7 @@ mod tests {
     #[test]
     fn values_that_cannot_be_compared_are_returned_on_request() {
         let batches = [batch(&[b"text"]), batch(&[br#"{"a":"y"}"#, br#"{"a":"x"}"#, b"{"])];
-        let fields = vec![JsonField { path: vec!["a".into()], value: "x".into() }];
+        let fields = vec![JsonField { path: vec!["a".into()], value: "x".into(), ..JsonField::default() }];
         let filter = Some(SearchFilter { fields, ..SearchFilter::default() });
         for (include_uncompared, expected) in [(false, vec![2]), (true, vec![0, 2, 3])] {
             let request =

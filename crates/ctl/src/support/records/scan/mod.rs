@@ -24,12 +24,13 @@ use std::time::Instant;
 use chronik_admin_types::v1::SearchFilter;
 use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, Console, INTERRUPTED, Report};
+use chronik_schema::Decoder;
 use chronik_schema::search::Query;
 use tokio::time::sleep;
 
 use self::cursor::Cursor;
 use self::source::Source;
-use super::decode::RecordDecoder;
+use super::decode::Failures;
 use super::fields::FieldSearch;
 use super::print::{PrintArgs, Printer};
 use super::range::RangeArgs;
@@ -67,7 +68,9 @@ pub(crate) struct Scan<'a> {
     filter: Option<SearchFilter>,
     fields: FieldSearch,
     printer: Printer,
-    decoder: Option<RecordDecoder>,
+    /// Present if the output is decoded.
+    decoder: Option<Arc<Decoder>>,
+    failures: Failures,
     /// Whether standard error is for programs.
     is_structured: bool,
     partition_count: i32,
@@ -103,7 +106,8 @@ impl<'a> Scan<'a> {
             filter,
             fields,
             printer,
-            decoder: decoder.map(|decoder| RecordDecoder::new(decoder, topic)),
+            decoder,
+            failures: Failures::default(),
             is_structured: call.common.output.is_structured(),
             partition_count: 0,
             likely: BTreeSet::new(),
@@ -155,7 +159,7 @@ impl<'a> Scan<'a> {
         self.source.has_extended_reads = first.has_extended_reads;
         // Other leaders would drop the values that they cannot compare, without counting them.
         if let Some(filter) = self.filter.as_mut().filter(|_| first.has_extended_reads) {
-            self.fields.add_equalities_to(filter);
+            self.fields.add_conditions_to(filter);
         }
         self.likely = likely.map(|likely| likely(self.partition_count)).unwrap_or_default();
         self.select();

@@ -3,7 +3,7 @@
 use chronik_admin_types::v1::RecordView;
 
 use super::{Scan, Stop};
-use crate::support::records::decode::Parts;
+use crate::support::records::decode::{self, Parts};
 use crate::support::records::stdout;
 
 /// How much output is collected before it is written, in bytes. Decoding can make a page many times larger.
@@ -13,8 +13,14 @@ impl Scan<'_> {
     /// Decoding waits, and may be interrupted, so the cursor moves with each write.
     pub(super) async fn write_records(&mut self, partition: i32, records: &[RecordView]) -> Result<(), Stop> {
         let (mut out, mut unwritten) = (Vec::new(), 0);
+        let mut page = decode::page(self.decoder.as_deref(), &self.source.topic, records);
         for (index, record) in records.iter().enumerate() {
-            let decoded = self.decode(record).await;
+            let decoded = Parts::decode(&mut page, index).await;
+            if !self.printer.shows_reasons() {
+                for message in self.failures.new_messages(record, &decoded) {
+                    self.notify(&message);
+                }
+            }
             self.printer.print(record, &decoded, &mut out)?;
             unwritten += 1;
             if out.len() < OUTPUT_BUFFER && index + 1 < records.len() {
@@ -31,16 +37,5 @@ impl Scan<'_> {
             }
         }
         Ok(())
-    }
-
-    async fn decode(&mut self, record: &RecordView) -> Parts {
-        let Some(decoder) = &mut self.decoder else { return Parts::default() };
-        let parts = decoder.decode(record).await;
-        if !self.printer.shows_reasons() {
-            for message in decoder.new_failures(record, &parts) {
-                self.notify(&message);
-            }
-        }
-        parts
     }
 }

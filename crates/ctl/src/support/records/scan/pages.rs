@@ -90,14 +90,11 @@ impl Scan<'_> {
     /// Removes the records that do not meet the conditions on decoded values, and ends the page at `--limit`.
     async fn keep_matches(&mut self, page: &mut RecordPage) {
         let (remaining, known_reasons) = (self.remaining(), self.summary.not_compared.len());
-        for record in std::mem::take(&mut page.records) {
-            if remaining == Some(page.records.len() as u64) {
-                page.next_offset = record.offset;
-                break;
-            }
-            if self.fields.matches(&self.source.topic, &record, &mut self.summary.not_compared).await {
-                page.records.push(record);
-            }
+        let uncompared = &mut self.summary.not_compared;
+        if let Some(offset) =
+            self.fields.keep_matches(&self.source.topic, &mut page.records, remaining, uncompared).await
+        {
+            page.next_offset = offset;
         }
         // With `--follow`, the summary may never come.
         for new in self.summary.not_compared[known_reasons..].iter().filter(|_| self.range.follow) {

@@ -41,10 +41,8 @@ impl Scan<'_> {
         while !offsets.is_empty() {
             let page = source.page(partition, offsets.clone(), limit, self.filter.as_ref()).await;
             let Some(page) = page.ok().filter(|page| page.skipped.is_empty()) else { return true };
-            for record in &page.records {
-                if self.fields.evaluate(&source.topic, record).await != Ok(false) {
-                    return true;
-                }
+            if self.fields.may_have_match(&source.topic, &page.records).await {
+                return true;
             }
             offsets.start = page.next_offset;
         }
@@ -64,8 +62,6 @@ impl Scan<'_> {
         let Ok(page) = self.source.page(*partition, read.start..read.next, Some(SAMPLE), None).await else {
             return;
         };
-        for record in &page.records {
-            self.fields.examine(&self.source.topic, record).await;
-        }
+        self.fields.examine(&self.source.topic, &page.records).await;
     }
 }

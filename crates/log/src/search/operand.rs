@@ -2,15 +2,15 @@
 
 use std::cmp::Ordering;
 
-use anyhow::{Context, Result, anyhow, bail};
 use jiff::civil::{Time, date};
 use jiff::fmt::temporal::Pieces;
+use serde::{Deserialize, Serialize};
 
-use super::Operator;
-use crate::Format;
-use crate::json::Symbol;
-use crate::scalars::SECOND;
+use super::comparison::Dialect;
+use crate::FieldOperator;
 
+/// In nanoseconds.
+const SECOND: i128 = 1_000_000_000;
 const NOT_A_TIME: &str = "the field is a time; write one like 2024-02-29 or 2024-02-29T08:00:00+01:00";
 
 /// The value of a condition.
@@ -41,6 +41,24 @@ pub(super) enum FieldValue<'a> {
     Object,
 }
 
+/// A value of an enum, as a decoder writes it for a search. The null character keeps it apart from the objects of records.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Symbol {
+    /// Its name.
+    #[serde(rename = "\0name")]
+    pub name: String,
+    /// Its number or position.
+    #[serde(rename = "\0number")]
+    pub number: i64,
+}
+
+impl Symbol {
+    /// Returns `None` for any other JSON.
+    pub(super) fn parse(json: &str) -> Option<Self> {
+        json.starts_with(r#"{"\u0000name":"#).then(|| serde_json::from_str(json).ok())?
+    }
+}
+
 impl Operand {
     pub fn new(text: &str) -> Self {
         let kind = Number::parse(text).map(Kind::Number).or_else(|| instant(text).map(Kind::Time));
@@ -52,26 +70,29 @@ impl Operand {
         Self { text: text.to_owned(), kind: Kind::Literal }
     }
 
-    /// Whether the text begins like a date, but is no time.
-    pub fn is_invalid_time(&self) -> bool {
-        self.kind == Kind::Text && begins_with_date(&self.text)
+    pub fn is_number(&self) -> bool {
+        matches!(self.kind, Kind::Number(_))
     }
 
-    pub fn is_met(&self, operator: Operator, found: &FieldValue<'_>, format: Format) -> Result<bool> {
+    pub fn is_met(
+        &self,
+        operator: FieldOperator,
+        found: &FieldValue<'_>,
+        dialect: Dialect,
+    ) -> Result<bool, &'static str> {
         let is_wanted = match operator {
-            Operator::Present => return Ok(true),
-            Operator::Equal => return self.equals(found, format),
-            Operator::NotEqual => return self.equals(found, format).map(|equals| !equals),
-            Operator::Less => Ordering::is_lt,
-            Operator::LessOrEqual => Ordering::is_le,
-            Operator::Greater => Ordering::is_gt,
-            Operator::GreaterOrEqual => Ordering::is_ge,
+            FieldOperator::Equal => return self.equals(found, dialect),
+            FieldOperator::NotEqual => return self.equals(found, dialect).map(|equals| !equals),
+            FieldOperator::Less => Ordering::is_lt,
+            FieldOperator::LessOrEqual => Ordering::is_le,
+            FieldOperator::Greater => Ordering::is_gt,
+            FieldOperator::GreaterOrEqual => Ordering::is_ge,
         };
         Ok(self.order(found)?.is_some_and(is_wanted))
     }
 
-    /// A string of JSON equals only the same text, as on the nodes.
-    fn equals(&self, found: &FieldValue<'_>, format: Format) -> Result<bool> {
+    /// A string of JSON equals only the same text.
+    fn equals(&self, found: &FieldValue<'_>, dialect: Dialect) -> Result<bool, &'static str> {
         Ok(match (found, &self.kind) {
             (FieldValue::Null, _) => self.text == "null",
             (FieldValue::Boolean(text), _) => self.text == *text,
@@ -79,16 +100,16 @@ impl Operand {
                 self.order(found)? == Some(Ordering::Equal)
             }
             (FieldValue::Symbol(symbol), _) => self.text == symbol.name,
-            (FieldValue::String(text), Kind::Time(wanted)) if format != Format::Json => {
+            (FieldValue::String(text), Kind::Time(wanted)) if dialect != Dialect::Json => {
                 instant(text) == Some(*wanted)
             }
             // Words such as `null` differ from every time, but digits are a time in another notation.
             (FieldValue::String(text), Kind::Text | Kind::Number(_))
-                if format != Format::Json
+                if dialect != Dialect::Json
                     && self.text.starts_with(|first: char| first.is_ascii_digit())
                     && instant(text).is_some() =>
             {
-                bail!(NOT_A_TIME);
+                return Err(NOT_A_TIME);
             }
             (FieldValue::String(text), _) => self.text == *text,
             (FieldValue::Number(_) | FieldValue::Object, _) => false,
@@ -96,22 +117,21 @@ impl Operand {
     }
 
     /// Compares the field with the operand. Null and NaN are neither less nor greater than anything.
-    fn order(&self, found: &FieldValue<'_>) -> Result<Option<Ordering>> {
-        let mismatch = |why: &'static str| Err(anyhow!(why));
+    fn order(&self, found: &FieldValue<'_>) -> Result<Option<Ordering>, &'static str> {
         let ordering = match (found, &self.kind) {
             (FieldValue::Null, _) => return Ok(None),
-            (FieldValue::Boolean(_), _) => return mismatch("the field is true or false; use = or !="),
-            (FieldValue::Object, _) => return mismatch("the field is an object; name one of its members"),
+            (FieldValue::Boolean(_), _) => return Err("the field is true or false; use = or !="),
+            (FieldValue::Object, _) => return Err("the field is an object; name one of its members"),
             (FieldValue::Symbol(symbol), Kind::Number(_)) => {
                 return self.order(&FieldValue::Number(&symbol.number.to_string()));
             }
             (FieldValue::Symbol(symbol), _) => symbol.name.cmp(&self.text),
             (FieldValue::Number(text), Kind::Number(wanted)) => {
-                Number::parse(text).context("the field's exponent is too large")?.compare(wanted)
+                Number::parse(text).ok_or("the field's exponent is too large")?.compare(wanted)
             }
-            (FieldValue::Number(_), _) => return mismatch("the field is a number; compare it with a number"),
+            (FieldValue::Number(_), _) => return Err("the field is a number; compare it with a number"),
             (FieldValue::String(text), Kind::Text | Kind::Number(_)) if instant(text).is_some() => {
-                return mismatch(NOT_A_TIME);
+                return Err(NOT_A_TIME);
             }
             (FieldValue::String(text), Kind::Number(wanted)) => match (Number::parse(text), text.as_str()) {
                 (Some(number), _) => number.compare(wanted),
@@ -119,11 +139,11 @@ impl Operand {
                 (None, "-Infinity") => Ordering::Less,
                 (None, "NaN") => return Ok(None),
                 (None, _) => {
-                    return mismatch(r"the field is not a number; to compare text, write \ before the value");
+                    return Err(r"the field is not a number; to compare text, write \ before the value");
                 }
             },
             (FieldValue::String(text), Kind::Time(wanted)) => instant(text)
-                .context(r"the field is not a time; to compare text, write \ before the value")?
+                .ok_or(r"the field is not a time; to compare text, write \ before the value")?
                 .cmp(wanted),
             (FieldValue::String(text), Kind::Text | Kind::Literal) => text.cmp(&self.text),
         };
@@ -167,6 +187,11 @@ impl Number {
     }
 }
 
+/// Whether a text begins like a date, but is no time.
+pub fn is_invalid_time(text: &str) -> bool {
+    begins_with_date(text) && instant(text).is_none()
+}
+
 fn begins_with_date(text: &str) -> bool {
     let fits = |(byte, pattern): (u8, u8)| if pattern == b'-' { byte == b'-' } else { byte.is_ascii_digit() };
     text.len() >= 10 && text.bytes().zip(*b"0000-00-00").all(fits)
@@ -174,7 +199,7 @@ fn begins_with_date(text: &str) -> bool {
 
 /// Reads an ISO 8601 date or time as nanoseconds since 1970. Without an offset, it is in UTC.
 fn instant(text: &str) -> Option<i128> {
-    let pieces = Pieces::parse(text).ok().filter(|_| begins_with_date(text))?;
+    let pieces = begins_with_date(text).then(|| Pieces::parse(text).ok())??;
     let offset = match pieces.to_numeric_offset() {
         Some(offset) => offset.seconds(),
         None if pieces.time_zone_annotation().is_some() => return None,
