@@ -12,14 +12,14 @@
 //! A check allocates nothing and takes a few look-ups, however many bindings there are: for the principal and for
 //! [`EVERY_PRINCIPAL`], one look-up of the whole name and one for each length of their prefixes.
 //!
-//! Must never: change once it is made. If the bindings change, a new [`Authorizer`] is made.
+//! Clones of an [`Authorizer`] share their unchanged rules, so a change of one binding copies almost nothing.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet};
 
 use crate::{
     binding::{Binding, EVERY_PRINCIPAL, WILDCARD},
     codes::{Operation, Permission, ResourceType},
-    patterns::{Names, Patterns},
+    patterns::{ByName, Names, Patterns, update},
     rules::Rules,
 };
 
@@ -55,24 +55,24 @@ pub struct Who<'a> {
 ///
 /// With [`Settings::allow_everyone_if_no_acl_found`] and without bindings, every client may do everything.
 /// This is how Kafka behaves without an authorizer.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub struct Authorizer {
     settings: Settings,
     resources: BTreeMap<ResourceType, Resources>,
 }
 
 /// The bindings for resources of one type.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Resources {
     /// By principal.
-    rules: HashMap<String, Patterns<Hosts>>,
-    /// The patterns of all bindings. Only filled with [`Settings::allow_everyone_if_no_acl_found`], which needs to
-    /// know whether any binding covers a resource.
-    named: Patterns<()>,
+    rules: ByName<Patterns<Hosts>>,
+    /// The number of bindings of each pattern. Only filled with [`Settings::allow_everyone_if_no_acl_found`], which needs
+    /// to know whether any binding covers a resource.
+    named: Patterns<usize>,
 }
 
 /// The rules for one principal and one pattern.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Hosts {
     /// For all hosts.
     all: Rules,
@@ -83,16 +83,30 @@ struct Hosts {
 impl Authorizer {
     /// Makes an authorizer from all bindings. The time that this takes grows with their number.
     pub fn new<'a>(settings: Settings, bindings: impl IntoIterator<Item = &'a Binding>) -> Self {
-        let mut resources = BTreeMap::<_, Resources>::new();
+        let mut authorizer = Self { settings, resources: BTreeMap::new() };
         for binding in bindings {
-            let names = Names::of(&binding.resource);
-            let of_type = resources.entry(binding.resource.kind).or_default();
-            of_type.rules.entry(binding.principal.clone()).or_default().entry(names).add(binding);
-            if settings.allow_everyone_if_no_acl_found {
-                of_type.named.entry(names);
-            }
+            authorizer.set(binding, true);
         }
-        Self { settings, resources }
+        authorizer
+    }
+
+    /// Adds a binding, or removes it. A repetition has no effect.
+    pub fn set(&mut self, binding: &Binding, is_present: bool) {
+        let (names, mut has_changed) = (Names::of(&binding.resource), false);
+        let Resources { rules, named } = self.resources.entry(binding.resource.kind).or_default();
+        update(rules, &binding.principal, |patterns| {
+            patterns.update(names, |hosts| {
+                has_changed = hosts.set(binding, is_present);
+                !hosts.is_empty()
+            });
+            !patterns.is_empty()
+        });
+        if has_changed && self.settings.allow_everyone_if_no_acl_found {
+            named.update(names, |count| {
+                *count = if is_present { *count + 1 } else { *count - 1 };
+                *count > 0
+            });
+        }
     }
 
     /// Whether `who` may do `operation` with the resource `name`.
@@ -210,13 +224,24 @@ impl Authorizer {
 }
 
 impl Hosts {
-    fn add(&mut self, binding: &Binding) {
+    /// Returns whether the rules have changed.
+    fn set(&mut self, binding: &Binding, is_present: bool) -> bool {
         let rules = if binding.host == WILDCARD {
             &mut self.all
         } else {
             self.single.entry(binding.host.clone()).or_default()
         };
-        *rules = rules.and(Rules::of(binding.operation, binding.permission));
+        let (before, own) = (*rules, Rules::of(binding.operation, binding.permission));
+        let after = if is_present { before.and(own) } else { before.without(own) };
+        *rules = after;
+        if after == Rules::default() {
+            self.single.remove(&binding.host);
+        }
+        after != before
+    }
+
+    fn is_empty(&self) -> bool {
+        self.all == Rules::default() && self.single.is_empty()
     }
 
     fn rules(&self, host: &str) -> Rules {

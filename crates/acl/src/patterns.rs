@@ -2,7 +2,9 @@
 //!
 //! Must never: iterate over all entries to find those that cover a name.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeMap;
+
+use rpds::HashTrieMapSync;
 
 use crate::{
     binding::{Pattern, WILDCARD},
@@ -29,34 +31,52 @@ impl<'a> Names<'a> {
     }
 }
 
-/// Maps patterns to values.
-#[derive(Debug)]
-pub struct Patterns<T> {
-    literal: HashMap<String, T>,
-    prefixed: HashMap<String, T>,
-    /// The lengths of the prefixes in bytes. There are few, however many prefixes there are.
-    lengths: BTreeSet<usize>,
-}
+/// A map whose clones share their unchanged entries.
+pub type ByName<T> = HashTrieMapSync<String, T>;
 
-impl<T> Default for Patterns<T> {
-    fn default() -> Self {
-        Self { literal: HashMap::new(), prefixed: HashMap::new(), lengths: BTreeSet::new() }
+/// Changes the value of a name, or a new one. `change` returns whether the value is kept.
+pub fn update<T: Clone + Default>(map: &mut ByName<T>, name: &str, change: impl FnOnce(&mut T) -> bool) {
+    if let Some(value) = map.get_mut(name) {
+        if !change(value) {
+            map.remove_mut(name);
+        }
+        return;
+    }
+    let mut value = T::default();
+    if change(&mut value) {
+        map.insert_mut(name.to_owned(), value);
     }
 }
 
+/// Maps patterns to values.
+#[derive(Debug, Clone, Default)]
+pub struct Patterns<T> {
+    literal: ByName<T>,
+    prefixed: ByName<T>,
+    /// The number of prefixes of each length in bytes. There are few lengths, however many prefixes there are.
+    lengths: BTreeMap<usize, usize>,
+}
+
 impl<T> Patterns<T> {
-    /// Returns the value for exactly this pattern. A missing one is created.
-    pub fn entry(&mut self, names: Names<'_>) -> &mut T
+    /// Changes the value of exactly this pattern, or a new one. `change` returns whether the value is kept.
+    pub fn update(&mut self, names: Names<'_>, change: impl FnOnce(&mut T) -> bool)
     where
-        T: Default,
+        T: Clone + Default,
     {
         match names {
-            Names::One(name) => self.literal.entry(name.to_owned()).or_default(),
+            Names::One(name) => update(&mut self.literal, name, change),
             Names::Beginning(prefix) => {
-                self.lengths.insert(prefix.len());
-                self.prefixed.entry(prefix.to_owned()).or_default()
+                let others = self.prefixed.size() - self.lengths.remove(&prefix.len()).unwrap_or(0);
+                update(&mut self.prefixed, prefix, change);
+                let count = self.prefixed.size() - others;
+                self.lengths.extend((count > 0).then_some((prefix.len(), count)));
             }
         }
+    }
+
+    /// Whether no pattern has a value.
+    pub fn is_empty(&self) -> bool {
+        self.literal.is_empty() && self.prefixed.is_empty()
     }
 
     /// Returns the value of the literal pattern with this name.
@@ -75,7 +95,7 @@ impl<T> Patterns<T> {
 
     /// The prefixes of `name` whose length is that of a known prefix.
     fn candidates<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
-        self.lengths.range(..=name.len()).filter_map(|length| name.get(..*length))
+        self.lengths.range(..=name.len()).filter_map(|(length, _)| name.get(..*length))
     }
 
     /// Each pattern with its value.
@@ -94,7 +114,10 @@ mod tests {
     fn table<'a>(prefixes: impl IntoIterator<Item = &'a str>) -> Patterns<String> {
         let mut patterns = Patterns::default();
         for prefix in prefixes {
-            prefix.clone_into(patterns.entry(Names::Beginning(prefix)));
+            patterns.update(Names::Beginning(prefix), |value: &mut String| {
+                prefix.clone_into(value);
+                true
+            });
         }
         patterns
     }
@@ -102,10 +125,20 @@ mod tests {
     #[test]
     fn a_literal_name_covers_no_more_than_itself() {
         let mut patterns = Patterns::<u8>::default();
-        *patterns.entry(Names::One("orders")) = 1;
+        patterns.update(Names::One("orders"), |_| true);
         assert_eq!(patterns.covering(Names::One("orders")).count(), 1);
         assert_eq!(patterns.covering(Names::One("orders-eu")).count(), 0);
         assert_eq!(patterns.covering(Names::Beginning("orders")).count(), 0);
+    }
+
+    #[test]
+    fn a_length_is_looked_up_until_its_last_prefix_is_removed() {
+        let mut table = table(["a", "b"]);
+        for (prefix, expected) in [("c", 1), ("a", 1), ("a", 1), ("b", 0)] {
+            table.update(Names::Beginning(prefix), |_| false);
+            assert_eq!(table.candidates("audit").count(), expected, "{prefix}");
+        }
+        assert!(table.is_empty());
     }
 
     #[test]

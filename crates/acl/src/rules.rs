@@ -25,6 +25,11 @@ impl Rules {
         Self { allowed: self.allowed | other.allowed, denied: self.denied | other.denied }
     }
 
+    /// Returns the rules without others.
+    pub fn without(self, other: Self) -> Self {
+        Self { allowed: self.allowed & !other.allowed, denied: self.denied & !other.denied }
+    }
+
     /// Returns the denied operations without the allowed ones.
     pub fn denials(self) -> Self {
         Self { allowed: 0, ..self }

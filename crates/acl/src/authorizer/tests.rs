@@ -252,6 +252,38 @@ proptest! {
         }
     }
 
+    #[test]
+    fn a_changed_clone_decides_like_a_new_authorizer_and_leaves_the_original_as_it_was(
+        settings in any_settings(),
+        bindings in proptest::collection::vec(any_binding(), 1..12),
+        changes in proptest::collection::vec((any::<proptest::sample::Index>(), any::<bool>()), 0..24),
+        name in "[ab]{1,4}",
+    ) {
+        let decisions = |authorizer: &Authorizer| {
+            [ALICE, BOB].map(|who| {
+                let (read, topic) = (Operation::Read, ResourceType::Topic);
+                let host = authorizer.allowed_host(&who, read, topic, &name).map(str::to_owned);
+                (authorizer.authorized_operations(&who, topic, &name), authorizer.may_on_any(&who, read, topic), host)
+            })
+        };
+        let original = Authorizer::new(settings.clone(), &bindings);
+        let (expected, mut changed) = (decisions(&original), original.clone());
+        let mut present: HashSet<&Binding> = bindings.iter().collect();
+        for (index, is_present) in changes {
+            let binding = index.get(&bindings);
+            changed.set(binding, is_present);
+            present.retain(|other| *other != binding);
+            present.extend(is_present.then_some(binding));
+            let new = Authorizer::new(settings.clone(), present.iter().copied());
+            prop_assert_eq!(decisions(&changed), decisions(&new));
+        }
+        prop_assert_eq!(decisions(&original), expected);
+        for binding in &bindings {
+            changed.set(binding, false);
+        }
+        prop_assert!(changed.resources.values().all(|it| it.rules.is_empty() && it.named.is_empty()));
+    }
+
     /// No binding has a "c" in its name, so the names that end with it stand for all that bindings do not
     /// single out.
     #[test]
