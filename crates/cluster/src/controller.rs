@@ -27,7 +27,7 @@ mod move_slots;
 mod read_replicas;
 mod rebalance;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -52,7 +52,7 @@ use super::{MetadataLog, ProposalError, expiry_ms, now_ms};
 use chronik_config::settings;
 use chronik_metadata::{
     Broker, BrokerId, Command, FIRST_INCARNATION, FailureReason, MetadataError, MetadataImage, MoveRequest,
-    Operation, OperationKind, OperationResult, OperationState, Partition, Replica,
+    Operation, OperationKind, OperationResult, OperationState, Partition, Replica, Topic, TopicSelection,
 };
 use chronik_planner::{Goal, Plan};
 use chronik_raft::liveness::Liveness;
@@ -95,6 +95,10 @@ pub struct Controller {
     leader_racks_applied: Option<(u64, BTreeSet<BrokerId>)>,
     /// The metadata generation and the available brokers for which no internal topic could get more replicas.
     internal_topics_replicated: Option<(u64, BTreeSet<BrokerId>)>,
+    /// The topics that have lost replicas, those that use read replicas, and those whose leaders are in the wrong racks.
+    with_lost_replicas: TopicSelection,
+    with_read_replicas: TopicSelection,
+    out_of_rack_order: TopicSelection,
     /// The id of the operation that was running at the last tick.
     operation: Option<u64>,
     /// Since when the running operation has had nothing left to move.
@@ -102,7 +106,7 @@ pub struct Controller {
     /// Since when the running rebalance has waited for a node's report.
     reports_awaited_since: Option<Instant>,
     /// The moves of the current rebalance plan that have not started yet, and the number of plans so far.
-    pending_moves: Vec<MoveRequest>,
+    pending_moves: VecDeque<MoveRequest>,
     plans: u32,
     /// Which brokers wait for their share of the replicas.
     joined_brokers: JoinedBrokers,
@@ -144,10 +148,13 @@ impl Controller {
             read_replicas_placed: None,
             leader_racks_applied: None,
             internal_topics_replicated: None,
+            with_lost_replicas: TopicSelection::default(),
+            with_read_replicas: TopicSelection::default(),
+            out_of_rack_order: TopicSelection::default(),
             operation: None,
             settled: None,
             reports_awaited_since: None,
-            pending_moves: Vec::new(),
+            pending_moves: VecDeque::new(),
             plans: 0,
             joined_brokers: JoinedBrokers::default(),
             resumed: None,
@@ -260,9 +267,10 @@ impl Controller {
             return Ok(());
         }
         (self.sound, self.repair_retry) = (None, None);
-        let is_restored =
-            |group| image.partition(group).is_some_and(|(_, _, it)| image.awaits_snapshot_recovery(it));
-        if image.lost_groups().all(is_restored) {
+        let has_lost = |topic: &Topic| topic.partitions.iter().any(|it| image.has_lost_replica(it));
+        let topics = self.with_lost_replicas.update(image, has_lost);
+        let needs_repair = |it: &Partition| image.has_lost_replica(it) && !image.awaits_snapshot_recovery(it);
+        if !topics.iter().any(|topic| topic.partitions.iter().any(needs_repair)) {
             self.sound = Some((generation, alive));
             return Ok(());
         }

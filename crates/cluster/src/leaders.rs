@@ -20,7 +20,7 @@ use super::MetadataLog;
 use super::live_config::LiveConfig;
 use super::transfer_pace::TransferPace;
 use super::view::raft_id;
-use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, brokers_of};
+use chronik_metadata::{BrokerId, MetadataImage, OperationKind, Partition, Topic, brokers_of};
 use chronik_planner::{Handover, Leadership, leadership_moves};
 use chronik_raft::liveness::{Impairment, Liveness};
 use chronik_raft::{Group, GroupId, Groups, METADATA_GROUP, RaftNodeId};
@@ -42,8 +42,8 @@ pub struct Leaders {
     liveness: Liveness,
     /// Says whether leaderships are handed back without a rebalance, and when.
     config: Arc<LiveConfig>,
-    /// The metadata and liveness generations in which this node led no partition that prefers one of these brokers.
-    at_rest: Option<((u64, u64), Vec<BrokerId>)>,
+    /// The image and the liveness generation in which this node led no partition that prefers one of these brokers.
+    at_rest: Option<(Arc<MetadataImage>, (u64, Vec<BrokerId>))>,
     /// The quiesced group whose return has begun last. The next tick continues after it, so that transfers which keep
     /// failing do not hold back the others.
     last_returned: GroupId,
@@ -68,6 +68,7 @@ impl Leaders {
 
     /// Transfers some of the leaderships that this node should not have. Returns the time from this tick to the next.
     pub async fn tick(&mut self) -> Duration {
+        let at_rest = self.at_rest.take();
         // A transfer needs the disk. A stalled node steps down instead, unless the others are stalled too.
         if self.liveness.impairment(self.liveness.me()).is_some_and(Impairment::is_stall) {
             return TICK_INTERVAL;
@@ -76,7 +77,7 @@ impl Leaders {
         if self.liveness.is_stopping(self.liveness.me()) {
             return TICK_INTERVAL;
         }
-        let generations = (self.metadata.generation(), self.liveness.generation());
+        let generation = self.liveness.generation();
         let image = self.metadata.image();
         self.reconnect_metadata(&image).await;
         if !may_lead(&image, &self.liveness, self.liveness.me()) && !self.is_merely_slow(&image) {
@@ -89,10 +90,16 @@ impl Leaders {
         let settled = if rebalancing { Some(Duration::ZERO) } else { automatic };
         let Some(settled) = settled else { return TICK_INTERVAL };
         let up_for = self.up_for(&image, settled);
-        let situation = Some((generations, up_for.keys().copied().collect::<Vec<_>>()));
-        if self.at_rest != situation {
-            let non_preferred_leaders = self.non_preferred_leaders(&image, &up_for);
-            self.at_rest = situation.filter(|_| non_preferred_leaders.is_empty());
+        let situation = (generation, up_for.keys().copied().collect::<Vec<_>>());
+        let earlier = at_rest.filter(|(_, earlier)| *earlier == situation);
+        let topics = match earlier.and_then(|(earlier, _)| image.topics_changed_since(&earlier)) {
+            Some(changed) => changed.iter().filter_map(|id| image.topic_by_id(id)).collect(),
+            None => image.topics().collect(),
+        };
+        let non_preferred_leaders = self.non_preferred_leaders(topics, &up_for);
+        if non_preferred_leaders.is_empty() {
+            self.at_rest = Some((image, situation));
+        } else {
             self.restore(&image, &non_preferred_leaders, &up_for, settled).await;
         }
         TICK_INTERVAL
@@ -175,14 +182,14 @@ impl Leaders {
     /// The partitions that this node leads in place of their preferred leader, if that is one of these brokers.
     fn non_preferred_leaders(
         &self,
-        image: &MetadataImage,
+        topics: Vec<&Arc<Topic>>,
         brokers: &BTreeMap<BrokerId, Duration>,
     ) -> Vec<MisplacedLeader> {
         let may_go_back = |partition: &&Partition| {
             partition.moving.is_none()
                 && partition.replicas.first().is_some_and(|first| brokers.contains_key(&first.broker))
         };
-        let partitions = image.topics().flat_map(|topic| &topic.partitions);
+        let partitions = topics.into_iter().flat_map(|topic| &topic.partitions);
         partitions.filter(may_go_back).filter_map(|partition| self.seen(partition)).collect()
     }
 

@@ -39,8 +39,8 @@ use std::time::Duration;
 pub use incidents::{Eviction, EvictionCause, Incident};
 pub use service::readers::{Position, PositionMatch, Reader};
 pub use service::{
-    Client, Coordinator, GroupDeletion, GroupReport, GroupRequest, MayDescribe, MemberReport, StreamsReport,
-    SubtopologyReport, TasksReport, partition_for,
+    Client, Coordinator, GroupDeletion, GroupReport, GroupRequest, GroupSelection, MayDescribe, MemberReport,
+    StreamsReport, SubtopologyReport, TasksReport, partition_for,
 };
 pub use shard::{FetchedTopic, LiveOffset, SteeringError, is_copy};
 pub use store::{

@@ -317,6 +317,11 @@ pub enum Command {
         /// The partition. No effect if it was deleted.
         group: GroupId,
     },
+    /// Like [`Command::FinishRestore`], for several partitions. It copies each of their topics once.
+    FinishRestores {
+        /// The partitions. Deleted ones are skipped.
+        groups: Vec<GroupId>,
+    },
     /// Records how far the automatic repair of a broker has come. No effect if the broker is not registered.
     SetRepairPhase {
         /// The broker.

@@ -59,6 +59,10 @@ impl Topic {
 /// The entries of the access control lists.
 pub type AclEntries = RedBlackTreeSetSync<Binding>;
 
+/// The state of the ACLs in an image. It keeps no other part of the image in memory.
+#[derive(Debug, Clone)]
+pub struct AclVersion(ChangeLog<Binding>);
+
 /// A partition found by its Raft group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PartitionRef {
@@ -149,7 +153,8 @@ pub struct MetadataImage {
     moving: RedBlackTreeSetSync<GroupId>,
     restoring: RedBlackTreeSetSync<GroupId>,
     loads: BTreeMap<BrokerId, Load>,
-    pub(super) change_log: ChangeLog,
+    pub(super) change_log: ChangeLog<Uuid>,
+    pub(super) acl_log: ChangeLog<Binding>,
 }
 
 impl MetadataImage {
@@ -235,6 +240,17 @@ impl MetadataImage {
     /// and compare pointers.
     pub fn acls(&self) -> &Arc<AclEntries> {
         &self.acls
+    }
+
+    /// Identifies the state of the ACLs, for [`Self::acls_changed_since`].
+    pub fn acl_version(&self) -> AclVersion {
+        AclVersion(self.acl_log.clone())
+    }
+
+    /// The entries that were created or deleted since an earlier image that this one was derived from. `None` if the
+    /// changes are not remembered.
+    pub fn acls_changed_since(&self, earlier: &AclVersion) -> Option<BTreeSet<Binding>> {
+        self.acl_log.since(&earlier.0)
     }
 
     /// The quotas of clients. Whenever they change, the image gets another `Arc`, as with [`Self::acls`].
@@ -331,7 +347,7 @@ impl MetadataImage {
     }
 
     /// The topics from this name on, in order of name. It does not visit the earlier ones.
-    pub fn topics_from<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a Arc<Topic>> {
+    pub fn topics_from<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a Arc<Topic>> {
         let names = self.names.range::<str, _>((Bound::Included(name), Bound::Unbounded));
         names.filter_map(|(_, id)| self.topics.get(id))
     }
@@ -346,9 +362,7 @@ impl MetadataImage {
     /// The topics that were created, changed, deleted or forgotten since an earlier image that this one was derived
     /// from. `None` if any partition may be affected: the brokers have changed, or the changes are not remembered.
     pub fn topics_changed_since(&self, earlier: &Self) -> Option<BTreeSet<Uuid>> {
-        let has_same_brokers =
-            self.brokers == earlier.brokers && self.next_incarnation == earlier.next_incarnation;
-        self.change_log.since(&earlier.change_log).filter(|_| has_same_brokers)
+        self.change_log.since(&earlier.change_log).filter(|_| self.brokers == earlier.brokers)
     }
 
     /// How many topics there are.
@@ -449,9 +463,12 @@ impl MetadataImage {
 
     /// The groups of the partitions that have a lost replica, or are moving to one. Looks at every partition.
     pub fn lost_groups(&self) -> impl Iterator<Item = GroupId> + '_ {
-        self.partitions()
-            .filter(|p| p.replicas.iter().chain(p.target()).any(|r| self.is_lost(r)))
-            .map(|p| p.group)
+        self.partitions().filter(|p| self.has_lost_replica(p)).map(|p| p.group)
+    }
+
+    /// Whether the partition has a lost replica, or is moving to one.
+    pub fn has_lost_replica(&self, partition: &Partition) -> bool {
+        partition.replicas.iter().chain(partition.target()).any(|r| self.is_lost(r))
     }
 
     /// The groups of the partitions that have, get or give up a replica on the broker. While there are any, the

@@ -31,7 +31,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// Level 20: the metadata records fences, accepted gaps of the archive, held transactional ids, evicted consumers and the
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
 /// The cluster has one policy ([`Command::ReportPolicy`]), and stops copying exposed topics ([`Command::MarkExposed`]).
-/// A member can take the addresses of one that is down ([`Standing::Relocated`]).
+/// A member can take the addresses of one that is down ([`Standing::Relocated`]). Restores finish their partitions in
+/// batches ([`Command::FinishRestores`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
@@ -194,6 +195,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::AcceptExposure
         | Command::MarkExposed { partitions: _ }
         | Command::AcceptGaps { partitions: _ }
+        | Command::FinishRestores { groups: _ }
         | Command::SuspendFollowing { until_ms: _ }
         | Command::ChangeTimelines { change: TimelineChange::Fence(_) | TimelineChange::Lift(_), .. }
         | Command::AcknowledgeTransactions { until_ms: _ } => SAFEGUARD_LEVEL,

@@ -39,13 +39,14 @@ mod snapshot_recovery;
 pub mod timelines;
 mod topic_config;
 mod topic_name;
+mod topic_selection;
 mod transaction_checks;
 mod user;
 
 #[cfg(test)]
 mod tests;
 
-pub use apply::{MAX_ACLS, MAX_QUOTAS, check_acl};
+pub use apply::{MAX_ACLS, MAX_PARTITIONS_PER_TOPIC, MAX_QUOTAS, check_acl};
 pub use broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION, Renewal, Standing};
 pub use command::{Assignment, Command, MoveRequest, Outcome, RecoverRequest};
 pub use deleted::{DeletedTopic, KeptGroups};
@@ -53,7 +54,7 @@ pub use erasure::{Erasure, TopicTombstone};
 pub use error::{MetadataError, listed, named_nodes};
 pub use evictions::ConsumerEviction;
 pub use group_config::group_overrides;
-pub use image::{AclEntries, AdminKey, MetadataImage, PartitionRef, Topic};
+pub use image::{AclEntries, AclVersion, AdminKey, MetadataImage, PartitionRef, Topic};
 pub use key::{AccessKey, FIRST_KEY, MAX_KEYS};
 pub use level::{FIRST_LEVEL, LEVELS, Level, MIN_SERVING_LEVEL, SAFEGUARD_LEVEL, level_of};
 pub use node_settings::NodeSettings;
@@ -83,5 +84,6 @@ pub use topic_name::{
     CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
     is_internal,
 };
+pub use topic_selection::TopicSelection;
 pub use transaction_checks::{LOSS_REPORTED_MS, Rewind, TransactionCheck, UnknownOutcome};
 pub use user::{HidingKey, MAX_USERS};

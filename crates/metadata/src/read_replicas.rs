@@ -24,16 +24,19 @@ pub struct ReadReplicaRequest {
     pub brokers: Vec<BrokerId>,
 }
 
+impl Topic {
+    /// Whether the topic wants read replicas, or still has some.
+    pub fn uses_read_replicas(&self) -> bool {
+        !read_racks(&self.config).is_empty() || self.partitions.iter().any(|p| !p.read_replicas.is_empty())
+    }
+}
+
 impl MetadataImage {
     /// Returns the changes that give partitions the read replicas that their topics ask for. New ones go to the
     /// `available` broker of their rack that has the fewest. Partitions that are moving are left for a later plan.
     pub fn plan_read_replicas(&self, available: &BTreeSet<BrokerId>) -> Vec<ReadReplicaRequest> {
         // The controller plans periodically, and most topics neither want nor have read replicas.
-        let is_affected = |topic: &Topic| {
-            !read_racks(&topic.config).is_empty()
-                || topic.partitions.iter().any(|p| !p.read_replicas.is_empty())
-        };
-        let topics = self.topics_where(is_affected);
+        let topics = self.topics_where(Topic::uses_read_replicas);
         let mut counts: BTreeMap<BrokerId, usize> = BTreeMap::new();
         for replica in topics.iter().flat_map(|topic| &topic.partitions).flat_map(|p| &p.read_replicas) {
             *counts.entry(replica.broker).or_default() += 1;

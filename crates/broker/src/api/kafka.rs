@@ -266,9 +266,13 @@ impl Backend for Node {
         let node = self.clone();
         async move {
             let (node, by) = (&node, &by);
+            let within_limit = &node.topics.check_new_topics(&topics).await;
             let create = |topic: NewTopic| async move {
                 let object = Object::Topic(topic.name.clone());
-                let created = node.topics.create_for_client(topic, validate_only, timeout);
+                let created = async {
+                    within_limit.clone()?;
+                    node.topics.create_for_client(topic, validate_only, timeout).await
+                };
                 let result =
                     node.audit.audited(by, CREATE_TOPIC.action(), object, validate_only, created).await;
                 if validate_only {
@@ -314,9 +318,11 @@ impl Backend for Node {
                 node.confirm_metadata().await;
             }
             let (node, by) = (&node, &by);
+            let within_limit = &node.topics.check_new_partitions(&topics).await;
             let grow = |topic: MorePartitions| async move {
                 let object = Object::Topic(topic.topic.clone());
                 let grown = |consequences| async move {
+                    within_limit.clone()?;
                     node.topics.create_partitions(topic, validate_only, timeout, &consequences).await
                 };
                 let (what, sets) = ((ALTER_TOPIC.action(), object), vec!["partitions".to_owned()]);

@@ -52,7 +52,9 @@ fn missing_replicas(
     let staying = image.brokers().values().filter(|broker| !broker.draining).count();
     let wanted = configured.min(staying.max(INTERNAL_REPLICATION));
     let lacks_replicas = |it: &&Partition| !it.pinned && it.founders.len().max(it.target().len()) < wanted;
-    let topics = image.topics().filter(|topic| topic.internal && !has_chosen_factor(image, topic, wanted));
+    // The name of every internal topic has this prefix.
+    let topics = image.topics_from("__").take_while(|topic| topic.name.starts_with("__"));
+    let topics = topics.filter(|topic| topic.internal && !has_chosen_factor(image, topic, wanted));
     let groups: Vec<_> =
         topics.flat_map(|topic| &topic.partitions).filter(lacks_replicas).map(|it| it.group).collect();
     if groups.is_empty() {

@@ -26,7 +26,7 @@ impl Controller {
             return Ok(());
         }
         let mut moves = Vec::new();
-        if image.topics().any(|topic| needs_reordering(image, topic)) {
+        if !self.out_of_rack_order.update(image, |topic| needs_reordering(image, topic)).is_empty() {
             let mut view = view(image, condition(&self.liveness), None, &Reports::default());
             for partition in &mut view.partitions {
                 partition.fixed |=

@@ -1,6 +1,6 @@
 //! Starts the changes that give partitions the read replicas that their topics ask for.
 
-use chronik_metadata::{Command, MetadataImage};
+use chronik_metadata::{Command, MetadataImage, Topic};
 use chronik_raft::GroupId;
 use tracing::info;
 
@@ -19,7 +19,9 @@ impl Controller {
         let mut available = self.alive(image);
         available.retain(|broker| self.liveness.accepts_replicas(*broker));
         let state = (generation, available);
-        if self.read_replicas_placed.as_ref() == Some(&state) {
+        if self.read_replicas_placed.as_ref() == Some(&state)
+            || self.with_read_replicas.update(image, Topic::uses_read_replicas).is_empty()
+        {
             return Ok(());
         }
         let mut changes = image.plan_read_replicas(&state.1);

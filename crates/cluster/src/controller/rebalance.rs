@@ -30,14 +30,15 @@ impl Controller {
         operation: &Operation,
         goal: Goal,
     ) -> Result<(), ProposalError> {
-        // A partition that an operator has moved since the plan was made stays where the operator wants it.
-        let spares_pinned = spares_pinned(image, &operation.kind);
-        self.pending_moves
-            .retain(|m| image.partition(m.group).is_some_and(|(_, _, p)| !(p.pinned && spares_pinned)));
         if !self.pending_moves.is_empty() {
+            // A partition that an operator has moved since the plan was made stays where the operator wants it.
+            let spares_pinned = spares_pinned(image, &operation.kind);
+            let is_wanted = |m: &MoveRequest| {
+                image.partition(m.group).is_some_and(|(_, _, p)| !(p.pinned && spares_pinned))
+            };
             let room = self.move_slots(image).others;
-            let next: Vec<MoveRequest> =
-                self.pending_moves.drain(..room.min(self.pending_moves.len())).collect();
+            let next =
+                std::iter::from_fn(|| self.pending_moves.pop_front()).filter(is_wanted).take(room).collect();
             let started = self.start_for(operation, next, room).await;
             if let Err(e) = &started {
                 // The cluster has changed: what is left is replanned.
@@ -52,7 +53,7 @@ impl Controller {
         let plan = self.plan(image, goal, Some(&operation.kind)).await;
         if !plan.moves.is_empty() && self.plans < MAX_PLANS {
             (self.plans, self.settled, self.reports_awaited_since) = (self.plans + 1, None, None);
-            self.pending_moves = requests(image, plan.moves);
+            self.pending_moves = requests(image, plan.moves).into();
             return Ok(());
         }
         let since = *self.settled.get_or_insert_with(Instant::now);

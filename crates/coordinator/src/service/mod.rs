@@ -33,7 +33,9 @@ use uuid::Uuid;
 
 pub use self::consumers::MayDescribe;
 pub use self::group_deletion::GroupDeletion;
-pub use self::reporting::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
+pub use self::reporting::{
+    GroupReport, GroupSelection, MemberReport, StreamsReport, SubtopologyReport, TasksReport,
+};
 use super::group::Ticket;
 use super::memory_budget::GroupMemory;
 use super::offsets::is_kept;

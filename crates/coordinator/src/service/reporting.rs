@@ -1,5 +1,8 @@
 //! Groups as operators see them: members, what they were assigned, and what is committed.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use bytes::Bytes;
 use kafka_protocol::ResponseError;
 use kafka_protocol::protocol::StrBytes;
@@ -100,6 +103,42 @@ pub struct MemberReport {
     pub assignment: Vec<(String, i32)>,
 }
 
+impl GroupReport {
+    /// The topics of the group's offsets, assignments and topology, with repetitions.
+    fn topics(&self) -> impl Iterator<Item = &String> {
+        let assigned = self.members.iter().flat_map(|member| &member.assignment);
+        let partitions = assigned.chain(&self.share_partitions).chain(&self.added_partitions);
+        let subtopologies = self.streams.iter().flat_map(|streams| &streams.subtopologies);
+        (self.offsets.iter().map(|(topic, ..)| topic))
+            .chain(partitions.map(|(topic, _)| topic))
+            .chain(subtopologies.flat_map(|it| it.inputs.iter().chain(&it.changelogs)))
+    }
+}
+
+/// Selects the groups that use a topic, and further groups by their ids.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct GroupSelection {
+    /// The topic.
+    pub topic: Option<String>,
+    /// The ids of the further groups.
+    pub groups: BTreeSet<String>,
+}
+
+impl GroupSelection {
+    /// Returns the report of a selected group. A group that has only offsets in other topics costs no report.
+    fn report(&self, entry: &Entry, catalog: &dyn Catalog) -> Option<GroupReport> {
+        if self.groups.contains(entry.group.id().as_str()) {
+            return Some(reported(entry, catalog));
+        }
+        let topic = self.topic.as_ref()?;
+        let may_use = entry.has_members()
+            || entry.streams.is_some()
+            || entry.share_group.is_some()
+            || entry.offsets.topics().any(|name| name.as_str() == topic);
+        may_use.then(|| reported(entry, catalog)).filter(|report| report.topics().any(|name| name == topic))
+    }
+}
+
 impl<S: OffsetStore> Coordinator<S> {
     /// Returns the groups of every partition that this node leads.
     ///
@@ -107,6 +146,18 @@ impl<S: OffsetStore> Coordinator<S> {
     /// The error of a partition whose groups cannot be loaded: without them the report would not be complete.
     pub async fn report(&self) -> Result<Vec<GroupReport>, ResponseError> {
         self.collect_from_groups(|entry, catalog| Some(reported(entry, catalog))).await
+    }
+
+    /// Like [`Self::report`], with only the selected groups.
+    ///
+    /// # Errors
+    /// Those of [`Self::report`].
+    pub async fn report_selected(
+        &self,
+        selection: GroupSelection,
+    ) -> Result<Vec<GroupReport>, ResponseError> {
+        let selection = Arc::new(selection);
+        self.collect_from_groups(move |entry, catalog| selection.report(entry, catalog)).await
     }
 
     /// Returns the results of `select` for the groups of every partition that this node leads.

@@ -10,7 +10,7 @@ use crate::command::Outcome;
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
 
-/// Most bindings at one time. They travel with every snapshot, and each change makes every node read all of them.
+/// Most bindings at one time. They travel with every snapshot.
 pub const MAX_ACLS: usize = 100_000;
 
 /// Longest name, principal and host in a binding, in bytes. A principal can be the subject of a certificate.
@@ -31,6 +31,7 @@ impl MetadataImage {
         }
         let acls = Arc::make_mut(&mut self.acls);
         for binding in new {
+            self.acl_log.record(binding.clone());
             acls.insert_mut(binding);
         }
         Ok(Outcome::AclsCreated)
@@ -40,7 +41,9 @@ impl MetadataImage {
         if bindings.iter().any(|binding| self.acls.contains(binding)) {
             let acls = Arc::make_mut(&mut self.acls);
             for binding in bindings {
-                acls.remove_mut(binding);
+                if acls.remove_mut(binding) {
+                    self.acl_log.record(binding.clone());
+                }
             }
         }
         Outcome::AclsDeleted

@@ -30,6 +30,7 @@ use super::level::{Level, REPAIR_LEVEL};
 pub use acls::{MAX_ACLS, check_acl};
 pub use quotas::MAX_QUOTAS;
 pub(crate) use topics::MAX_PARTITIONS;
+pub use topics::MAX_PARTITIONS_PER_TOPIC;
 
 /// Most producer ids in one range.
 const MAX_PRODUCER_ID_RANGE: u32 = 1_000_000;
@@ -129,7 +130,8 @@ impl MetadataImage {
             }
             Command::Link { change } => self.change_link(*change).map(|()| Outcome::LinkChanged),
             Command::AcceptGaps { partitions } => Ok(self.accept_gaps(partitions)),
-            Command::FinishRestore { group } => Ok(self.finish_restore(group)),
+            Command::FinishRestore { group } => Ok(self.finish_restores(&[group])),
+            Command::FinishRestores { groups } => Ok(self.finish_restores(&groups)),
             Command::SetArchiveId { id } => {
                 self.archive_id.get_or_insert(id);
                 Ok(Outcome::ArchiveIdSet)

@@ -47,6 +47,8 @@ impl MetadataImage {
             after.keep_deleted_from(now_ms);
             after.next_group = after.next_group.saturating_add(GROUPS_SKIPPED);
             after.next_incarnation = after.next_incarnation.saturating_add(INCARNATIONS_SKIPPED);
+            // The skipped numbers may be those of any log on a node.
+            after.change_log = crate::change_log::ChangeLog::default();
             let next_producer_id = after.next_producer_id.max(after.lowest_producer_id());
             after.next_producer_id = next_producer_id.saturating_add(PRODUCER_IDS_SKIPPED);
         }

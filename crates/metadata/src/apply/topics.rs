@@ -18,7 +18,7 @@ use crate::topic_config::{BrokerSettings, read_racks, readable, validate_config}
 use crate::topic_name::{CLUSTER_HISTORY, is_internal};
 
 /// Most partitions of one topic.
-const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
+pub const MAX_PARTITIONS_PER_TOPIC: usize = 10_000;
 /// Most partitions of the cluster: each is a Raft group on several brokers.
 pub(crate) const MAX_PARTITIONS: usize = 200_000;
 
@@ -183,15 +183,11 @@ impl MetadataImage {
         self.put_partitions(changed);
     }
 
-    pub(super) fn finish_restore(&mut self, group: GroupId) -> Outcome {
-        let restored = self.partition(group).filter(|(_, _, partition)| partition.restoring.is_some());
-        if let Some((topic, index, _)) = restored {
-            let mut topic = topic.clone();
-            if let Some(partition) = topic.partitions.get_mut(index as usize) {
-                partition.restoring = None;
-            }
-            self.put_topic(topic);
-        }
+    pub(super) fn finish_restores(&mut self, groups: &[GroupId]) -> Outcome {
+        let partitions = groups.iter().filter_map(|group| Some(self.partition(*group)?.2));
+        let restored = partitions.filter(|partition| partition.restoring.is_some());
+        let finished: Vec<_> = restored.map(|it| Partition { restoring: None, ..it.clone() }).collect();
+        self.put_partitions(finished);
         Outcome::PartitionRestored
     }
 
@@ -301,10 +297,19 @@ impl MetadataImage {
                 reason: format!("a topic can have at most {MAX_PARTITIONS_PER_TOPIC} partitions"),
             });
         }
+        self.check_partition_capacity(wanted)
+    }
+
+    /// Checks that the cluster can have this many more partitions.
+    ///
+    /// # Errors
+    /// [`MetadataError::LimitReached`].
+    pub fn check_partition_capacity(&self, wanted: usize) -> Result<(), MetadataError> {
         if self.partition_count().saturating_add(wanted) > MAX_PARTITIONS {
             return Err(MetadataError::LimitReached {
                 reason: format!(
-                    "the cluster has {} partitions and can have at most {MAX_PARTITIONS}; delete topics first",
+                    "the cluster has {} partitions and can have at most {MAX_PARTITIONS}, so it cannot add {wanted}; \
+                     request fewer, or delete topics first",
                     self.partition_count()
                 ),
             });

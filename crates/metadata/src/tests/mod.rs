@@ -11,6 +11,7 @@ use super::*;
 
 mod acls;
 mod brokers;
+mod changes;
 mod client_metrics;
 mod deleted;
 mod histories;

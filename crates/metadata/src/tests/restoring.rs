@@ -63,6 +63,25 @@ fn each_partition_knows_what_it_gets_until_it_has_it() {
 }
 
 #[test]
+fn a_batch_finishes_partitions_like_single_commands() {
+    let mut single = newest();
+    single.apply(restore("a", 1, &[(0, 9); 3])).unwrap();
+    single.apply(restore("b", 2, &[(0, 9)])).unwrap();
+    let mut groups: Vec<_> = single.restores().skip(1).collect();
+    groups.extend([groups[0], 1000]);
+    let (mut batched, batch) = (single.clone(), Command::FinishRestores { groups: groups.clone() });
+    for group in groups {
+        single.apply(Command::FinishRestore { group }).unwrap();
+    }
+    for _ in 0..2 {
+        batched.apply(batch.clone()).unwrap();
+        assert_eq!(batched, single);
+    }
+    assert_eq!((restoring(&batched, "a"), restoring(&batched, "b")), (vec![Some(9), None, None], vec![None]));
+    assert_eq!(level_of(&batch), SAFEGUARD_LEVEL);
+}
+
+#[test]
 fn accepted_gaps_only_grow_and_concern_only_partitions_that_are_being_restored() {
     let mut image = newest();
     image.apply(restore("a", 1, &[(0, 9), (0, 9)])).unwrap();

@@ -16,7 +16,10 @@ use anyhow::anyhow;
 use bytes::Bytes;
 use chronik_util::retry::Backoff;
 use futures::StreamExt;
-use tokio::time::Instant;
+use futures::future::join;
+use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::{Instant, timeout};
 use tracing::{info, warn};
 
 use super::shares::{SharesByTime, read_by_time};
@@ -32,7 +35,7 @@ use chronik_archive::{Store, StoreError};
 use chronik_history::Entry;
 use chronik_log::{BatchError, BatchHeader, patched_prefix, trim_start};
 use chronik_metadata::link::{Fault, FaultKind, LinkChange};
-use chronik_metadata::{Command, Restoring, SHARE_GROUP_STATE_ID};
+use chronik_metadata::{Command, Restoring, SAFEGUARD_LEVEL, SHARE_GROUP_STATE_ID};
 use chronik_node::base::tasks::Task;
 use chronik_partition::{AppendError, DeleteError, LivePartition, ShareError};
 
@@ -50,6 +53,10 @@ const ENTRY_BYTES: usize = 1 << 20;
 const ENTRY_OFFSETS: i64 = 1 << 30;
 /// The most entries of a partition that are in flight.
 const RUN_ENTRIES: usize = 16;
+/// How long complete partitions wait for others. Each command that finishes partitions copies their topics on every node.
+const FINISH_INTERVAL: Duration = Duration::from_millis(500);
+/// The most partitions that one command finishes.
+const MAX_FINISHED: usize = 10_000;
 /// How long the metadata may take to note that a partition is complete.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -124,6 +131,11 @@ pub struct LedPartition {
 }
 
 impl LedPartition {
+    /// Whether it keeps following another one.
+    fn keeps_following(&self) -> bool {
+        self.from.follows && self.is_standby
+    }
+
     /// Whether it has followed another one and must now stop following.
     fn is_promoted(&self) -> bool {
         self.from.follows && !self.is_standby
@@ -208,12 +220,16 @@ impl Archive {
             let groups: BTreeSet<_> = wanted.iter().map(|one| (one.partition.id(), one.is_standby)).collect();
             let mut wanted = self.led_from_archive(|_, _, _| true);
             wanted.retain(|one| groups.contains(&(one.partition.id(), one.is_standby)));
+            let (complete, has_ended) = (Mutex::new(Vec::new()), Notify::new());
             let restore_records = async |one: LedPartition| {
                 let result = self.restore_records(&search, &shares, &one).await;
                 let is_new_gap = self.stops.record(&one, &result);
                 match result {
                     Ok(()) => {
                         info!(partition = one.name, end = one.partition.bounds().1, "restored");
+                        if !one.keeps_following() {
+                            complete.lock().push(one);
+                        }
                         None
                     }
                     // Health reports it, and the other partitions need no pause.
@@ -234,8 +250,15 @@ impl Archive {
                     }
                 }
             };
-            let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
-            errors.extend(done.filter_map(std::future::ready).collect::<Vec<_>>().await);
+            let copying = async {
+                let done = futures::stream::iter(wanted).map(restore_records).buffer_unordered(AT_ONCE);
+                let errors: Vec<_> = done.filter_map(std::future::ready).collect().await;
+                has_ended.notify_one();
+                errors
+            };
+            let (of_copying, of_finishing) =
+                join(copying, self.finish_in_batches(&complete, &has_ended)).await;
+            errors.extend(of_copying.into_iter().chain(of_finishing));
         }
         errors.into_iter().min().map_or(Ok(()), |error| Err(anyhow!(error)))
     }
@@ -293,7 +316,32 @@ impl Archive {
             }
         }
         self.import_shares(shares.get(&from.at_ms).ok_or(RestoreError::Over)?, partition, from).await?;
-        self.finish(one).await
+        self.seal(one).await
+    }
+
+    /// Finishes the partitions that become `complete`, until the copying `has_ended`. Returns the errors.
+    async fn finish_in_batches(
+        &self,
+        complete: &Mutex<Vec<LedPartition>>,
+        has_ended: &Notify,
+    ) -> Vec<String> {
+        let (mut errors, mut is_last) = (Vec::new(), false);
+        while !is_last {
+            is_last = timeout(FINISH_INTERVAL, has_ended.notified()).await.is_ok();
+            let mut all = std::mem::take(&mut *complete.lock());
+            // The leader of a later term seals and finishes the partition itself.
+            all.retain(|one| one.partition.ready_term() == Some(one.term));
+            let size =
+                if self.context.metadata.image().level() >= SAFEGUARD_LEVEL { MAX_FINISHED } else { 1 };
+            for batch in all.chunks(size) {
+                if let Err(e) = self.finish(batch).await {
+                    warn!(partition = batch[0].name, "cannot restore the partition; retrying: {e}");
+                    errors.push(format!("cannot restore {}: {e}", batch[0].name));
+                    break;
+                }
+            }
+        }
+        errors
     }
 
     /// Appends the records with these offsets, as far as the archive has them. Returns where the log ends
@@ -377,7 +425,8 @@ impl Archive {
         let (end, lacks) = (one.partition.bounds().1, (one.from.end - one.partition.bounds().1).max(0));
         match async {
             Self::complete(one).await?;
-            self.finish(one).await
+            self.seal(one).await?;
+            if one.keeps_following() { Ok(()) } else { self.finish(std::slice::from_ref(one)).await }
         }
         .await
         {
@@ -399,18 +448,14 @@ impl Archive {
         Ok(())
     }
 
-    /// Lets a complete partition accept writes, or its link continue, unless the cluster is a standby.
-    pub async fn finish(
+    /// Prepares a complete partition for writes, or for its link, unless the cluster is a standby.
+    pub async fn seal(
         &self,
-        LedPartition { partition, term, from, is_standby, .. }: &LedPartition,
+        one @ LedPartition { partition, term, from, .. }: &LedPartition,
     ) -> Result<(), RestoreError> {
-        if from.follows && *is_standby {
+        if one.keeps_following() {
             return Ok(());
         }
-        let propose = async |command: Command| {
-            let proposed = self.context.metadata.propose(command, TIMEOUT).await;
-            proposed.map(drop).map_err(|e| RestoreError::Metadata(e.to_string()))
-        };
         let (image, (start, end)) = (self.context.metadata.image(), partition.bounds());
         if image.is_linked(partition.id()) {
             // Open transactions stay open: their markers come from the source.
@@ -422,7 +467,7 @@ impl Archive {
                 if let Some(first) = partition.undecided().iter().map(|open| open.first).min() {
                     faults.push(fault(FaultKind::Undecided, first));
                 }
-                propose(LinkChange::AddFaults(faults).into()).await?;
+                self.propose_for_restore(LinkChange::AddFaults(faults).into()).await?;
             }
         } else if from.topic != partition.topic() {
             let is_read_only = || self.context.metadata.image().is_copy(partition.id());
@@ -430,7 +475,21 @@ impl Archive {
         } else {
             partition.abort_undecided(*term).await?;
         }
-        propose(Command::FinishRestore { group: partition.id() }).await
+        Ok(())
+    }
+
+    /// Lets sealed partitions accept writes, or their links continue.
+    async fn finish(&self, sealed: &[LedPartition]) -> Result<(), RestoreError> {
+        let command = match sealed {
+            [one] => Command::FinishRestore { group: one.partition.id() },
+            all => Command::FinishRestores { groups: all.iter().map(|one| one.partition.id()).collect() },
+        };
+        self.propose_for_restore(command).await
+    }
+
+    async fn propose_for_restore(&self, command: Command) -> Result<(), RestoreError> {
+        let proposed = self.context.metadata.propose(command, TIMEOUT).await;
+        proposed.map(drop).map_err(|e| RestoreError::Metadata(e.to_string()))
     }
 }
 

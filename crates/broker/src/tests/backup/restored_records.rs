@@ -61,7 +61,7 @@ async fn a_link_does_not_continue_transactions_that_are_open_at_a_narrow_gap() {
         partition.restore(term, 0, vec![open.into()]).await.unwrap();
         partition.skip_to(term, end).await.unwrap();
         let led = LedPartition { partition, term, name, from: source(), is_standby: false };
-        alone.node().archive.finish(&led).await.unwrap();
+        alone.node().archive.seal(&led).await.unwrap();
         assert_eq!(metadata.image().linked(&id).unwrap().is_stopped(0), is_stopped);
     }
     alone.stop().await;

@@ -20,7 +20,8 @@ use crate::base::failures::Failures;
 use crate::base::lost_logs::{LostLogs, lost_owner};
 use chronik_cluster::view::raft_id;
 use chronik_metadata::{
-    BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Replica, TRANSACTION_STATE, Topic, brokers_of,
+    BrokerId, CONSUMER_OFFSETS, KeptGroups, MetadataImage, Partition, Replica, TRANSACTION_STATE, Topic,
+    brokers_of,
 };
 use chronik_partition::{LivePartition, NodeWide, PartitionMachine};
 use chronik_raft::{Group, GroupId, GroupSpec, Groups, RaftNodeId};
@@ -32,6 +33,9 @@ const AT_ONCE: usize = 256;
 
 /// Up to this many partitions, background work looks at all of them at its usual pace. One look takes some ten milliseconds then.
 const AT_USUAL_PACE: usize = 16_384;
+
+/// A partition in the metadata, with its topic and number.
+type Assigned<'a> = (&'a Topic, i32, &'a Partition);
 
 /// All partitions on this node. Cheap to clone.
 #[derive(Clone)]
@@ -178,7 +182,8 @@ impl Partitions {
     pub async fn reconcile(&self, image: &MetadataImage) {
         self.take_out_the_fallen();
         let stored = self.groups.wal().groups();
-        self.reconcile_part(image, image.topics().collect(), stored).await;
+        let assigned = image.topics().flat_map(|topic| numbered(topic)).collect();
+        self.reconcile_part(image, assigned, stored).await;
     }
 
     /// Like [`Self::reconcile`], for the topics that have `changed` since `before` was reconciled.
@@ -188,14 +193,35 @@ impl Partitions {
         image: &MetadataImage,
         changed: &BTreeSet<Uuid>,
     ) {
-        let had = |id| {
-            let deleted = || before.deleted_topics().get(id).map(|deleted| &deleted.topic);
-            before.topic_by_id(id).map(AsRef::as_ref).or_else(deleted)
+        let (assigned, stored) = self.affected(before, image, changed);
+        self.reconcile_part(image, assigned, stored).await;
+    }
+
+    /// Returns the partitions of the `changed` topics, and the groups that these topics had `before` and whose logs are
+    /// stored here. Both leave out the running replicas of unchanged partitions.
+    fn affected<'a>(
+        &self,
+        before: &MetadataImage,
+        image: &'a MetadataImage,
+        changed: &BTreeSet<Uuid>,
+    ) -> (Vec<Assigned<'a>>, Vec<GroupId>) {
+        let (mut assigned, mut stored) = (Vec::new(), Vec::new());
+        let running = self.running.read();
+        let is_settled = |(_, index, partition): &Assigned<'_>, other: Option<&Topic>| {
+            other.and_then(|other| other.partitions.get(*index as usize)) == Some(*partition)
+                && running.contains_key(&partition.group)
         };
-        let groups = changed.iter().filter_map(had).flat_map(|topic| &topic.partitions).map(|one| one.group);
-        let stored = groups.filter(|group| self.groups.wal().contains(*group)).collect();
-        self.reconcile_part(image, changed.iter().filter_map(|id| image.topic_by_id(id)).collect(), stored)
-            .await;
+        for id in changed {
+            let old: Option<&Topic> = before.topic_by_id(id).map(AsRef::as_ref);
+            let new: Option<&Topic> = image.topic_by_id(id).map(AsRef::as_ref);
+            assigned.extend(new.into_iter().flat_map(numbered).filter(|it| !is_settled(it, old)));
+            let had = old.or_else(|| before.deleted_topics().get(id).map(|deleted| &deleted.topic));
+            let unsettled = had.into_iter().flat_map(numbered).filter(|it| !is_settled(it, new));
+            stored.extend(unsettled.map(|(.., partition)| partition.group));
+        }
+        drop(running);
+        stored.retain(|group| self.groups.wal().contains(*group));
+        (assigned, stored)
     }
 
     /// Whether a replica has failed and waits to be started again.
@@ -203,8 +229,8 @@ impl Partitions {
         self.groups.has_any_failed() || self.failures.read().down().next().is_some()
     }
 
-    /// Starts the replicas of `topics`, and stops or removes those among the `stored` groups that no longer belong here.
-    async fn reconcile_part(&self, image: &MetadataImage, topics: Vec<&Arc<Topic>>, stored: Vec<GroupId>) {
+    /// Starts the `assigned` replicas, and stops or removes those among the `stored` groups that no longer belong here.
+    async fn reconcile_part(&self, image: &MetadataImage, assigned: Vec<Assigned<'_>>, stored: Vec<GroupId>) {
         let is_released = |group: &GroupId| {
             let owner = lost_owner(&self.groups, image, self.me, *group);
             let is_expected = owner.is_some_and(|owner| {
@@ -217,14 +243,12 @@ impl Partitions {
             .for_each_concurrent(AT_ONCE, |group| self.remove(group, "the leader has all of this lost log"))
             .await;
         let mut keeping = FuturesUnordered::new();
-        for topic in topics {
-            for (index, partition) in (0..).zip(&topic.partitions) {
-                if let Some(replica) = partition.replica_on(self.me).filter(|r| !image.is_lost(r)) {
-                    keeping.push(self.keep(topic, index, partition, replica));
-                }
-                if keeping.len() == AT_ONCE {
-                    keeping.next().await;
-                }
+        for (topic, index, partition) in assigned {
+            if let Some(replica) = partition.replica_on(self.me).filter(|r| !image.is_lost(r)) {
+                keeping.push(self.keep(topic, index, partition, replica));
+            }
+            if keeping.len() == AT_ONCE {
+                keeping.next().await;
             }
         }
         keeping.count().await;
@@ -286,13 +310,7 @@ impl Partitions {
     }
 
     /// Makes sure that this node runs `replica` of the partition, and no earlier one.
-    async fn keep(
-        &self,
-        topic: &Topic,
-        index: i32,
-        partition: &chronik_metadata::Partition,
-        replica: Replica,
-    ) {
+    async fn keep(&self, topic: &Topic, index: i32, partition: &Partition, replica: Replica) {
         if self.lost_log(partition.group).is_some() {
             return;
         }
@@ -325,7 +343,7 @@ impl Partitions {
         &self,
         topic: &Topic,
         index: i32,
-        assigned: &chronik_metadata::Partition,
+        assigned: &Partition,
         replica: Replica,
         preference: Vec<BrokerId>,
     ) {
@@ -388,7 +406,11 @@ impl Partitions {
     }
 }
 
-fn read_replicas(partition: &chronik_metadata::Partition) -> Vec<RaftNodeId> {
+fn numbered(topic: &Topic) -> impl Iterator<Item = Assigned<'_>> {
+    (0..).zip(&topic.partitions).map(move |(index, partition)| (topic, index, partition))
+}
+
+fn read_replicas(partition: &Partition) -> Vec<RaftNodeId> {
     partition.read_replicas.iter().copied().map(raft_id).collect()
 }
 
@@ -489,6 +511,31 @@ mod tests {
         image.apply(Command::DeleteTopic { id: orders.id }).unwrap();
         partitions.reconcile(&image).await;
         assert!(!partitions.groups.wal().groups().contains(&held), "now it is gone for good");
+    }
+
+    #[tokio::test]
+    async fn a_change_of_a_topic_leaves_out_its_unchanged_replicas() {
+        let dir = tempfile::tempdir().unwrap();
+        let (partitions, before) = (Partitions::new(1, groups(dir.path())), image());
+        partitions.reconcile(&before).await;
+        let orders = before.topic("orders").unwrap();
+        let (group, changed) = (orders.partitions[0].group, BTreeSet::from([orders.id]));
+        let visited = |image: &MetadataImage| {
+            let (assigned, stored) = partitions.affected(&before, image, &changed);
+            let own = assigned.iter().filter(|(.., partition)| partition.involves(1));
+            (own.map(|(.., partition)| partition.group).collect::<Vec<_>>(), stored)
+        };
+        let mut after = before.clone();
+        let changes = [("retention.ms".to_owned(), Some("1".to_owned()))].into();
+        after.apply(Command::AlterTopicConfig { topic: orders.id, changes }).unwrap();
+        assert_eq!(visited(&after), (vec![], vec![]));
+
+        let renewal = MoveRequest { renew: vec![1], ..MoveRequest::by_operator(group, vec![1, 2, 3]) };
+        after.apply(Command::MoveReplicas { moves: vec![renewal] }).unwrap();
+        assert_eq!(visited(&after), (vec![group], vec![group]));
+        partitions.reconcile_changes(&before, &after, &changed).await;
+        let renewed = raft_id(after.partition(group).unwrap().2.replica_on(1).unwrap());
+        assert_eq!(partitions.get(group).unwrap().group().unwrap().me(), renewed);
     }
 
     #[tokio::test]

@@ -14,8 +14,8 @@ use kafka_protocol::error::ResponseError;
 use super::ConsumerGroups;
 use super::requests::{
     Assessments, Bounds, ConfirmedBounds, Consumers, CopyOffsets, Delete, Describe, GroupQuery, GroupReply,
-    ListIn, Offsets, Readers, RegisterShares, Request, RestoreOffsets, SetOffsets, SetStartOffsets, Share,
-    Steer, Unread,
+    ListIn, ListSelected, Offsets, Readers, RegisterShares, Request, RestoreOffsets, SetOffsets,
+    SetStartOffsets, Share, Steer, Unread,
 };
 use crate::base::caller::Caller;
 use crate::base::errors::{ServiceError, conflict, shortened, unavailable};
@@ -148,6 +148,11 @@ impl ConsumerGroups {
             GroupQuery::ListIn(ListIn(partitions)) => {
                 let (reports, led) = self.context.while_leading(partitions, coordinator.report()).await;
                 reports.map(|reports| ListIn::reply((reports, led)))
+            }
+            GroupQuery::ListSelected(ListSelected(partitions, selection)) => {
+                let (reports, led) =
+                    self.context.while_leading(partitions, coordinator.report_selected(selection)).await;
+                reports.map(|reports| ListSelected::reply((reports, led)))
             }
             GroupQuery::Readers(Readers(partitions, positions)) => {
                 let (readers, led) =

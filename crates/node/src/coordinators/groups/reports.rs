@@ -11,8 +11,10 @@ use chronik_admin_types::v1::{
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_cluster::now_ms;
-use chronik_coordinator::{GroupReport, MemberReport, StreamsReport, SubtopologyReport, TasksReport};
-use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage};
+use chronik_coordinator::{
+    GroupReport, GroupSelection, MemberReport, StreamsReport, SubtopologyReport, TasksReport,
+};
+use chronik_metadata::{BrokerId, CONSUMER_OFFSETS, MetadataImage, SAFEGUARD_LEVEL};
 use chronik_status::consumers::{Assessment, Gravity};
 use chronik_util::nearest;
 
@@ -21,7 +23,7 @@ use super::backlog::Unread;
 use super::bounds::PartitionStates;
 use super::offsets::{lags, stuck_on};
 use super::queries::no_coordinator;
-use super::requests::ListIn;
+use super::requests::{ListIn, ListSelected};
 use super::share_ops::{GroupShares, MAX_IN_FLIGHT, SharesByGroup};
 use super::{ConsumerGroups, steering, visible};
 use crate::base::caller::Caller;
@@ -60,7 +62,16 @@ impl ConsumerGroups {
     /// Like [`Self::coordinator_reports`], with the start offsets of share groups as their offsets. The missing
     /// nodes include those of the partitions whose start offset is unknown.
     pub async fn group_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
-        let (mut reports, missing_nodes) = self.coordinator_reports().await;
+        self.selected_group_reports(None).await
+    }
+
+    /// Like [`Self::group_reports`], with the selected groups. Beside nodes of version 2.6, it returns all groups.
+    pub async fn selected_group_reports(
+        &self,
+        selection: Option<GroupSelection>,
+    ) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+        let selection = selection.filter(|_| self.context.metadata.image().level() >= SAFEGUARD_LEVEL);
+        let (mut reports, missing_nodes) = self.query_reports(selection).await;
         let all = reports.iter_mut().map(|(_, report)| report).collect();
         let shares = self.gather_shares(all, 0, Timeouts::DEFAULT).await;
         let silent = shares.values().flat_map(GroupShares::silent);
@@ -73,6 +84,13 @@ impl ConsumerGroups {
 
     /// What the coordinators know of their groups, and the nodes whose groups may be missing.
     pub async fn coordinator_reports(&self) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
+        self.query_reports(None).await
+    }
+
+    async fn query_reports(
+        &self,
+        selection: Option<GroupSelection>,
+    ) -> (Vec<(BrokerId, GroupReport)>, Vec<BrokerId>) {
         let lacks_topic = self.context.metadata.image().topic(CONSUMER_OFFSETS).is_none();
         // The topic may exist although this node does not know it yet.
         if lacks_topic && self.context.current_image().await.is_err() {
@@ -84,7 +102,13 @@ impl ConsumerGroups {
         // The dashboard lists groups all the time, and must not wait for elections that cannot succeed.
         let timeouts =
             if self.context.metadata.hears_a_majority() { Timeouts::DEFAULT } else { Timeouts::ONCE };
-        let (reports, silent) = self.query_coordinators(timeouts, ListIn, |it: &GroupReport| &it.group).await;
+        let (reports, silent) = match selection {
+            Some(selection) => {
+                let request = |led| ListSelected(led, selection.clone());
+                self.query_coordinators(timeouts, request, |it: &GroupReport| &it.group).await
+            }
+            None => self.query_coordinators(timeouts, ListIn, |it: &GroupReport| &it.group).await,
+        };
         (reports, Vec::from_iter(self.context.missing_nodes(&silent)))
     }
 

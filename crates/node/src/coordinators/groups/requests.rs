@@ -4,7 +4,7 @@
 //! [`GroupReply`]. Both are JSON, because these calls are rare.
 
 use chronik_cluster::calls::{LeaderCall, Method, json_call};
-use chronik_coordinator::{GroupReport, Position, Reader, SteeringError};
+use chronik_coordinator::{GroupReport, GroupSelection, Position, Reader, SteeringError};
 use chronik_history::exact::OffsetsRevision;
 use chronik_raft::GroupId;
 use chronik_status::consumers::Assessment;
@@ -78,6 +78,8 @@ macro_rules! requests {
 requests! {
     /// All groups that the node coordinates, and which of these partitions of `__consumer_offsets` the list covers.
     ListIn(Vec<GroupId>) -> GroupsIn(reports: Vec<GroupReport>, led: Vec<GroupId>);
+    /// Like `ListIn`, with only the selected groups. Version 2.6 does not know it.
+    ListSelected(Vec<GroupId>, GroupSelection) -> GroupsIn(reports: Vec<GroupReport>, led: Vec<GroupId>);
     /// One group that the node coordinates.
     Describe(String) -> Groups(reports: Vec<GroupReport>);
     /// Set offsets of a group: topic, partition, offset. Only version 2.6 sends it.
@@ -211,6 +213,7 @@ impl LeaderCall for GroupQuery {
     fn is_idempotent(&self) -> bool {
         match self {
             Self::ListIn(_)
+            | Self::ListSelected(_)
             | Self::Describe(_)
             | Self::Offsets(Offsets(_, OffsetsCall::Fetch))
             | Self::Bounds(_)

@@ -22,7 +22,7 @@ use chronik_history::Consequences;
 use chronik_kafka::MAX_CHANGES;
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_metadata::{
-    AclEntries, CLUSTER_HISTORY, Command, MetadataError, MetadataImage, Subject, check_acl,
+    AclEntries, AclVersion, CLUSTER_HISTORY, Command, MetadataError, MetadataImage, Subject, check_acl,
 };
 
 /// How long the metadata may take to commit a change, and this node to apply it.
@@ -39,14 +39,24 @@ pub(crate) struct Acls {
 struct BuiltAuthorizer {
     config: AclConfig,
     from: Arc<AclEntries>,
+    version: AclVersion,
     /// `None` if access control lists are disabled.
     authorizer: Option<Arc<Authorizer>>,
 }
 
 impl BuiltAuthorizer {
-    fn new(config: &AclConfig, from: &Arc<AclEntries>) -> Self {
-        let authorizer = settings_of(config).map(|settings| Arc::new(Authorizer::new(settings, from.iter())));
-        Self { config: config.clone(), from: from.clone(), authorizer }
+    /// Derives the authorizer from an `earlier` one, if the changes since then are known.
+    fn new(config: &AclConfig, image: &MetadataImage, earlier: Option<&Self>) -> Self {
+        let (from, version) = (image.acls().clone(), image.acl_version());
+        let derived = earlier.filter(|earlier| earlier.config == *config).and_then(|earlier| {
+            let mut authorizer = Authorizer::clone(earlier.authorizer.as_ref()?);
+            for binding in image.acls_changed_since(&earlier.version)? {
+                authorizer.set(&binding, from.contains(&binding));
+            }
+            Some(authorizer)
+        });
+        let authorizer = derived.or_else(|| Some(Authorizer::new(settings_of(config)?, from.iter())));
+        Self { config: config.clone(), from, version, authorizer: authorizer.map(Arc::new) }
     }
 
     fn is_of(&self, image: &MetadataImage) -> bool {
@@ -65,7 +75,7 @@ fn settings_of(config: &AclConfig) -> Option<Settings> {
 impl Acls {
     /// Builds the authorizer from the lists in `image`, which must be the newest metadata.
     pub(crate) fn new(config: &AclConfig, image: &MetadataImage) -> Self {
-        Self { newest: RwLock::new(BuiltAuthorizer::new(config, image.acls())), making: Mutex::default() }
+        Self { newest: RwLock::new(BuiltAuthorizer::new(config, image, None)), making: Mutex::default() }
     }
 
     /// Returns the authorizer for `config`. After the lists have changed, the first caller builds a new one; concurrent
@@ -102,7 +112,7 @@ impl Acls {
         let image = image();
         let is_current = |newest: &BuiltAuthorizer| newest.config == *config && newest.is_of(&image);
         if !is_current(&self.newest.read()) {
-            let made = BuiltAuthorizer::new(config, image.acls());
+            let made = BuiltAuthorizer::new(config, &image, Some(&self.newest.read()));
             *self.newest.write() = made;
         }
         self.newest.read().authorizer.clone()
@@ -118,6 +128,11 @@ impl Access {
     /// Returns the authorizer for the current ACLs and settings; `None` while ACLs are disabled.
     pub fn acl_authorizer(&self) -> Option<Arc<Authorizer>> {
         self.acls.authorizer(&self.context.live_config.get().acl, || self.context.metadata.image())
+    }
+
+    /// Like [`Self::acl_authorizer`], but blocks while a new authorizer is being built.
+    pub fn newest_acl_authorizer(&self) -> Option<Arc<Authorizer>> {
+        self.acls.refresh(&self.context.live_config.get().acl, || self.context.metadata.image())
     }
 
     /// The entries that the filter selects.
@@ -219,8 +234,7 @@ impl Access {
         self.context.propose_tracked(command, TIMEOUT, consequences).await?;
         self.context.wait_until_applied(TIMEOUT, is_known).await;
         let access = self.clone();
-        let config = self.context.live_config.get();
-        blocking::compute(move || access.acls.refresh(&config.acl, || access.context.metadata.image())).await;
+        blocking::compute(move || access.newest_acl_authorizer()).await;
         Ok(())
     }
 }
@@ -320,6 +334,22 @@ mod tests {
         let after = metadata(["b".to_owned()]);
         let second = acls.authorizer(&config, || after.clone()).unwrap();
         assert!(!may_read(&second, "a") && may_read(&second, "b"));
+    }
+
+    #[test]
+    fn a_change_of_the_lists_reads_only_the_changed_entries() {
+        let config = AclConfig { enabled: true, ..AclConfig::default() };
+        let before = metadata(["kept", "deleted", "marker"].map(str::to_owned));
+        let acls = Acls::new(&config, &before);
+        // Reading all entries would bring this one back.
+        Arc::make_mut(acls.newest.write().authorizer.as_mut().unwrap()).set(&binding("marker"), false);
+        let mut after = (*before).clone();
+        after.apply(Command::CreateAcls { bindings: vec![binding("created"), binding("brief")] }).unwrap();
+        after.apply(Command::DeleteAcls { bindings: vec![binding("deleted"), binding("brief")] }).unwrap();
+        let after = Arc::new(after);
+        let authorizer = acls.authorizer(&config, || after.clone()).unwrap();
+        let topics = ["kept", "created", "deleted", "brief", "marker"];
+        assert_eq!(topics.map(|topic| may_read(&authorizer, topic)), [true, true, false, false, false]);
     }
 
     #[test]

@@ -11,11 +11,12 @@ use uuid::Uuid;
 use super::{METADATA_TIMEOUT, NewTopic, Topics, auto_created};
 use crate::base::errors::{failure, shortened};
 use chronik_admin_types::v1::{CREATE_TOPIC, Object};
+use chronik_config::settings;
 use chronik_history::Consequences;
 use chronik_kafka::backend::{
     self, CreatedTopic, DeletedTopic, Failure, Identity, MorePartitions, TopicInfo, TopicRef,
 };
-use chronik_metadata::{Command, MetadataError, Topic};
+use chronik_metadata::{Command, MAX_PARTITIONS_PER_TOPIC, MetadataError, MetadataImage, Topic};
 
 impl Topics {
     /// Returns every topic in this node's metadata, including the internal ones.
@@ -26,6 +27,45 @@ impl Topics {
     pub(super) fn known(&self, topic: &str) -> Result<Arc<Topic>, Failure> {
         let unknown = || failure(MetadataError::UnknownTopicName { name: shortened(topic) }.into());
         self.context.metadata.image().topic(topic).cloned().ok_or_else(unknown)
+    }
+
+    /// Rejects a `CreateTopics` request whose new topics together have more partitions than the cluster can add.
+    pub async fn check_new_topics(&self, topics: &[backend::NewTopic]) -> Result<(), Failure> {
+        let usual = self.context.live_config.get().get(&settings::NUM_PARTITIONS);
+        self.check_capacity(|image| {
+            let added = |topic: &backend::NewTopic| match topic.assignments.len() {
+                _ if image.topic(&topic.name).is_some() => 0,
+                0 => possible(topic.partitions.unwrap_or(usual)),
+                assigned => possible(assigned),
+            };
+            topics.iter().map(added).sum()
+        })
+        .await
+    }
+
+    /// The same for a `CreatePartitions` request.
+    pub async fn check_new_partitions(&self, topics: &[MorePartitions]) -> Result<(), Failure> {
+        self.check_capacity(|image| {
+            let added = |more: &MorePartitions| {
+                Some(possible(more.count).saturating_sub(image.topic(&more.topic)?.partitions.len()))
+            };
+            topics.iter().filter_map(added).sum()
+        })
+        .await
+    }
+
+    /// Rejects a request before any of the partitions that it `adds` is placed.
+    async fn check_capacity(&self, adds: impl Fn(&MetadataImage) -> usize) -> Result<(), Failure> {
+        let check = || {
+            let image = self.context.metadata.image();
+            image.check_partition_capacity(adds(&image)).map_err(|error| failure(error.into()))
+        };
+        if check().is_ok() {
+            return Ok(());
+        }
+        // The client may just have deleted topics through another node.
+        self.context.read_index.clone().confirm().await;
+        check()
     }
 
     /// Creates one topic of a `CreateTopics` request. After a mere validation, its id is nil.
@@ -88,6 +128,10 @@ impl Topics {
         by: &Identity,
         names: Vec<String>,
     ) -> Vec<Result<(), ResponseError>> {
+        let usual = possible(self.context.live_config.get().get(&settings::NUM_PARTITIONS));
+        let adds =
+            |image: &MetadataImage| usual * names.iter().filter(|name| image.topic(name).is_none()).count();
+        let within_limit = &self.check_capacity(adds).await;
         let create = |name: String| async move {
             if self.context.metadata.was_deleted_lately(&name) {
                 self.log_rejected_creation(by, &name);
@@ -96,8 +140,10 @@ impl Topics {
             let object = Object::Topic(name.clone());
             let new = NewTopic { name, ..NewTopic::default() };
             let id = || auto_created::marked((self.context.new_id)());
-            let created =
-                async { self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure) };
+            let created = async {
+                within_limit.clone()?;
+                self.create_with_id(id, new, false, METADATA_TIMEOUT).await.map_err(failure)
+            };
             let result = self.audit.audited(by, CREATE_TOPIC.action(), object, false, created).await;
             match result {
                 Ok(_) => Ok(()),
@@ -120,4 +166,9 @@ impl Topics {
             "a client requested a recently deleted topic: it is not auto-created for ten minutes; stop the client, or create the topic explicitly"
         );
     }
+}
+
+/// Returns a number of partitions that a topic can have, and 0 for any other: such a topic gets an error of its own.
+fn possible(partitions: impl TryInto<usize>) -> usize {
+    partitions.try_into().ok().filter(|count| *count <= MAX_PARTITIONS_PER_TOPIC).unwrap_or(0)
 }

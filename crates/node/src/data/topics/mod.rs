@@ -33,8 +33,8 @@ use chronik_cluster::{ProposalError, now_ms};
 use chronik_history::Consequences;
 use chronik_kafka::LogRateLimiter;
 use chronik_metadata::{
-    Assignment, BrokerId, Command, ConfigError, MetadataError, MetadataImage, Outcome, REMOTE_STORAGE_ENABLE,
-    Topic, check_compaction_lags, is_internal, tidy,
+    Assignment, BrokerId, Command, ConfigError, MAX_PARTITIONS_PER_TOPIC, MetadataError, MetadataImage,
+    Outcome, REMOTE_STORAGE_ENABLE, Topic, check_compaction_lags, is_internal, tidy,
 };
 use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
 pub use view::reassignment;
@@ -80,6 +80,17 @@ impl NewTopic {
 /// The error for an outcome that does not belong to the command. No metadata leader returns one.
 fn another_outcome() -> ProposalError {
     MetadataError::InvalidRequest { reason: "unexpected outcome of the metadata command".to_owned() }.into()
+}
+
+/// Whether the command requests more partitions than a topic can have.
+fn exceeds_topic_limit(command: &Command) -> bool {
+    let (Command::CreateTopic { assignment: Assignment::Automatic { partitions: total, .. }, .. }
+    | Command::CreatePartitions { total, .. }
+    | Command::AlterTopic { total, .. }) = command
+    else {
+        return false;
+    };
+    usize::try_from(*total).is_ok_and(|total| total > MAX_PARTITIONS_PER_TOPIC)
 }
 
 /// The service that knows and changes topics, and hands out producer ids.
@@ -179,9 +190,10 @@ impl Topics {
             self.context.classify(&command, consequences);
             return Ok((*self.context.metadata.image()).clone().apply(command)?);
         }
-        // A command is written to the metadata log before it is applied. A large one is tried here first, so that
-        // clients cannot fill the log with commands that are rejected.
-        if write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND) {
+        // A command is written to the metadata log before it is applied. A large or excessive one is tried here first,
+        // so that clients cannot fill the log with commands that are rejected.
+        if exceeds_topic_limit(&command) || write_json(&command).is_ok_and(|json| json.len() > LARGE_COMMAND)
+        {
             (*self.context.metadata.image()).clone().apply(command.clone())?;
         }
         self.context.propose_tracked(command, timeout, consequences).await

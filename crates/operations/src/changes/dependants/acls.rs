@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chronik_acl::{
-    Authorizer, Binding, Operation, PatternType, Permission, ResourceType, Settings, Who, operations_on,
+    Authorizer, Binding, Operation, PatternType, Permission, ResourceType, Who, operations_on,
 };
 use chronik_admin_types::v1::{Dependant, DependantKind, TopicClient};
 use chronik_util::blocking;
@@ -13,6 +13,7 @@ use chronik_util::blocking;
 use super::Snapshot;
 use super::clients::group_principals;
 use chronik_node::base::context::Context;
+use chronik_node::data::access::Access;
 use chronik_node::data::group_config::dead_letter_rights::{Rules, owner};
 use chronik_node::data::group_config::dead_letter_topic;
 
@@ -21,14 +22,13 @@ const MAX_UNUSED_CHECKS: usize = 100_000;
 
 /// Entries that are created and deleted together.
 pub(super) struct AclChange {
-    pub(super) settings: Settings,
     pub(super) created: Vec<Binding>,
     pub(super) deleted: Vec<Binding>,
 }
 
 /// The rights before and after a change.
 pub(super) struct Rights {
-    before: Authorizer,
+    before: Arc<Authorizer>,
     after: Authorizer,
 }
 
@@ -36,26 +36,29 @@ impl AclChange {
     /// Returns the dependants, and the reason if some may be missing.
     pub(super) async fn dependants(
         self,
-        context: Arc<Context>,
+        access: Arc<Access>,
         snapshot: Arc<Snapshot>,
     ) -> (Vec<Dependant>, Option<String>) {
         let examine = move || {
-            let rights = self.rights(&snapshot);
+            let Some(before) = access.newest_acl_authorizer() else { return (Vec::new(), None) };
+            let rights = self.rights(before, &snapshot);
             let (mut all, unknown) = self.of_clients_and_groups(&rights, &snapshot);
-            all.extend(rights.of_dead_letters(&context, &snapshot));
+            all.extend(rights.of_dead_letters(&access.context, &snapshot));
             (all, unknown)
         };
         let stopping = || (Vec::new(), Some("the node is stopping".to_owned()));
         blocking::compute(examine).await.map_or_else(stopping, |(result, _)| result)
     }
 
-    pub(super) fn rights(&self, snapshot: &Snapshot) -> Rights {
-        let (stored, deleted) = (snapshot.image.acls(), self.deleted.iter().collect::<BTreeSet<_>>());
-        let after = stored.iter().filter(|it| !deleted.contains(it)).chain(&self.created);
-        Rights {
-            before: Authorizer::new(self.settings.clone(), stored.iter()),
-            after: Authorizer::new(self.settings.clone(), after),
+    pub(super) fn rights(&self, before: Arc<Authorizer>, snapshot: &Snapshot) -> Rights {
+        let mut after = Authorizer::clone(&before);
+        for binding in self.deleted.iter().filter(|it| snapshot.image.acls().contains(*it)) {
+            after.set(binding, false);
         }
+        for binding in &self.created {
+            after.set(binding, true);
+        }
+        Rights { before, after }
     }
 
     pub(super) fn of_clients_and_groups(
@@ -150,7 +153,7 @@ impl Rights {
 
     fn of_groups(&self, snapshot: &Snapshot) -> Vec<Dependant> {
         let mut all = Vec::new();
-        for member in group_principals(snapshot, Some(&self.before)) {
+        for member in group_principals(snapshot, Some(&*self.before)) {
             let topics = member.topics.iter().map(|topic| (ResourceType::Topic, *topic));
             for (kind, name) in [(ResourceType::Group, &*member.report.group)].into_iter().chain(topics) {
                 let loss = self.loss(&member.who, Operation::Read, kind, name);
@@ -163,7 +166,7 @@ impl Rights {
     fn of_dead_letters(&self, context: &Context, snapshot: &Snapshot) -> Vec<Dependant> {
         let image = &snapshot.image;
         let [before, after] =
-            [&self.before, &self.after].map(|it| Rules::new(&context.config, image, Some(it)));
+            [&*self.before, &self.after].map(|it| Rules::new(&context.config, image, Some(it)));
         let reports: BTreeMap<_, _> = snapshot.groups.iter().map(|it| (it.group.as_str(), it)).collect();
         let denied = dead_letter_topic::configured(image).filter_map(|(group, target)| {
             let partitions = reports.get(group).into_iter().flat_map(|report| &report.share_partitions);

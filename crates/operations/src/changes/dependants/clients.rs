@@ -7,13 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use chronik_acl::{Authorizer, Operation, ResourceType, Who, host_text};
-use chronik_admin_types::v1::{Dependant, DependantKind, TopicClient};
+use chronik_admin_types::v1::{Dependant, DependantKind, TopicClient, streams_application_ids};
 use chronik_cluster::calls::CALL_TIMEOUT;
-use chronik_coordinator::{GroupReport, MemberReport};
+use chronik_coordinator::{GroupReport, GroupSelection, MemberReport};
 use chronik_kafka::RecentClient;
+use chronik_metadata::{BrokerId, Topic};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::topics::rival_applications;
 use super::{Dependants, Snapshot};
 use crate::changes::topic_query::{TopicQuery, TopicReply};
 
@@ -21,12 +23,12 @@ use crate::changes::topic_query::{TopicQuery, TopicReply};
 const MAX_CONNECTED: usize = 10_000;
 
 impl Dependants {
-    /// Takes a snapshot of all groups, and of the clients of one topic or of all.
-    pub(super) async fn snapshot(&self, topic: Option<Uuid>) -> Snapshot {
+    /// Takes a snapshot of the groups and clients of one topic, or of all.
+    pub(super) async fn snapshot(&self, only: Option<&Topic>) -> Snapshot {
+        let topic = only.map(|topic| topic.id);
         let query = topic.map_or(TopicQuery::AllClients, TopicQuery::Clients);
         let calls = self.context.caller.call_nodes(self.context.members(), query, CALL_TIMEOUT);
-        let (replies, (reports, without_groups)) = tokio::join!(calls, self.consumer_groups.group_reports());
-        let groups = reports.into_iter().map(|(_, report)| report).collect();
+        let (replies, (groups, without_groups)) = tokio::join!(calls, self.groups_of(only));
         let (mut by_topic, mut connections, mut without_clients) =
             (BTreeMap::<_, Vec<_>>::new(), Vec::new(), Vec::new());
         for (node, reply) in replies {
@@ -50,6 +52,25 @@ impl Dependants {
         let (image, recent, connected) =
             (self.context.metadata.image(), recent.collect(), merged(connections));
         Snapshot { image, recent, connected, groups, without_clients, without_groups }
+    }
+
+    /// Returns the groups that decide the dependants of a topic, or all groups, and the nodes whose groups may be missing.
+    async fn groups_of(&self, topic: Option<&Topic>) -> (Vec<GroupReport>, Vec<BrokerId>) {
+        let selection = topic.map(|topic| GroupSelection {
+            topic: Some(topic.name.clone()),
+            groups: streams_application_ids(&topic.name).map(str::to_owned).collect(),
+        });
+        let (reports, mut missing) = self.consumer_groups.selected_group_reports(selection).await;
+        let mut groups: Vec<_> = reports.into_iter().map(|(_, report)| report).collect();
+        let rivals = topic.map(|_| rival_applications(&self.context.metadata.image(), &groups));
+        // If nodes are missing, the result is reported as incomplete, and a second request would wait for them again.
+        if let Some(rivals) = rivals.filter(|rivals| !rivals.is_empty() && missing.is_empty()) {
+            let selection = GroupSelection { topic: None, groups: rivals.clone() };
+            let (reports, silent) = self.consumer_groups.selected_group_reports(Some(selection)).await;
+            groups.extend(reports.into_iter().map(|(_, it)| it).filter(|it| rivals.contains(&it.group)));
+            missing = silent;
+        }
+        (groups, missing)
     }
 
     /// This node's recent clients of a topic.

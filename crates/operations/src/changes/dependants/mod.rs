@@ -63,6 +63,7 @@ struct Snapshot {
     recent: Vec<(Uuid, TopicClient)>,
     /// The clients with an open connection; empty if only one topic was looked up.
     connected: Vec<TopicClient>,
+    /// If only one topic was looked up, the groups that have nothing to do with it may be left out.
     groups: Vec<GroupReport>,
     /// The nodes whose clients may be missing, and those whose groups may be.
     without_clients: Vec<BrokerId>,
@@ -98,7 +99,7 @@ impl Dependants {
     /// Looks up the dependants of changes on all nodes.
     pub(crate) async fn find(&self, changes: Changes<'_>, caller: &Caller) -> Lookup {
         let Changes { topics, users, created_acls, deleted_acls } = changes;
-        let acl_settings = self.access.acl_settings().filter(|settings| {
+        let revokes_rights = self.access.acl_settings().is_some_and(|settings| {
             let restricts =
                 |it: &Binding| it.permission == Permission::Deny || settings.allow_everyone_if_no_acl_found;
             !deleted_acls.is_empty() || created_acls.iter().any(restricts)
@@ -106,18 +107,18 @@ impl Dependants {
         let deletes_users = users.iter().any(|(_, change)| *change == UserChange::Deletion);
         // An alteration of a topic affects no client.
         let needs_clients =
-            acl_settings.is_some() || deletes_users || topics.iter().any(|change| change.after.is_none());
-        let snapshot = match (&*topics, acl_settings.is_some() || deletes_users) {
+            revokes_rights || deletes_users || topics.iter().any(|change| change.after.is_none());
+        let snapshot = match (&*topics, revokes_rights || deletes_users) {
             ([], false) => Snapshot::default(),
-            ([one], false) => self.snapshot(Some(one.before.id)).await,
+            ([one], false) => self.snapshot(Some(one.before)).await,
             _ => self.snapshot(None).await,
         };
         let snapshot = Arc::new(snapshot);
         let (mut dependants, mut unknown_because) = self.of_users(&snapshot, users).await;
         dependants.extend(topics::dependants(&self.context.topic_defaults(), &snapshot, &topics));
-        if let Some(settings) = acl_settings {
-            let change = acls::AclChange { settings, created: created_acls, deleted: deleted_acls };
-            let (of_acls, unknown) = change.dependants(self.context.clone(), snapshot.clone()).await;
+        if revokes_rights {
+            let change = acls::AclChange { created: created_acls, deleted: deleted_acls };
+            let (of_acls, unknown) = change.dependants(self.access.clone(), snapshot.clone()).await;
             dependants.extend(of_acls);
             unknown_because.extend(unknown);
         }

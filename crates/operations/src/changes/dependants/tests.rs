@@ -83,8 +83,9 @@ fn sentences(lookup: &Lookup) -> Vec<String> {
 
 fn of_acls(snapshot: &Snapshot, is_open: bool, created: Vec<Binding>, deleted: Vec<Binding>) -> Vec<String> {
     let settings = Settings { allow_everyone_if_no_acl_found: is_open, ..Settings::default() };
-    let change = AclChange { settings, created, deleted };
-    let (dependants, unknown) = change.of_clients_and_groups(&change.rights(snapshot), snapshot);
+    let before = Arc::new(chronik_acl::Authorizer::new(settings, snapshot.image.acls().iter()));
+    let change = AclChange { created, deleted };
+    let (dependants, unknown) = change.of_clients_and_groups(&change.rights(before, snapshot), snapshot);
     assert_eq!(unknown, None);
     sentences(&Lookup::new(snapshot, dependants, &Caller::node()))
 }
@@ -170,4 +171,23 @@ fn a_group_whose_principal_is_ambiguous_may_be_affected() {
         of_acls(&snapshot, true, vec![first], Vec::new()),
         ["group billing (User:billing) may lose read on group billing"]
     );
+}
+
+#[test]
+fn only_groups_with_longer_ids_can_own_the_topics_that_are_named_after_a_group() {
+    let mut image = (*shop(Vec::new()).image).clone();
+    let create = Command::CreateTopic {
+        name: "counter-v2-store-changelog".into(),
+        id: Uuid::from_u128(11),
+        assignment: Assignment::Explicit(vec![vec![1]]),
+        config: BTreeMap::new(),
+        unavailable: BTreeSet::new(),
+    };
+    image.apply(create).unwrap();
+    let rivals = |names: &[&str]| {
+        let groups: Vec<_> = names.iter().map(|name| group(name, "stream", "app")).collect();
+        Vec::from_iter(topics::rival_applications(&image, &groups))
+    };
+    assert_eq!(rivals(&["billing", "counter"]), ["counter-v2"]);
+    assert!(rivals(&["counter", "counter-v2"]).is_empty() && rivals(&["counter-v2"]).is_empty());
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_acl::ResourceType;
 use chronik_admin_types::v1::{Dependant, DependantKind, streams_application_ids};
 use chronik_coordinator::GroupReport;
-use chronik_metadata::{Topic, TopicDefaults, compaction, retention_bytes, retention_ms};
+use chronik_metadata::{MetadataImage, Topic, TopicDefaults, compaction, retention_bytes, retention_ms};
 
 use super::Snapshot;
 use chronik_node::data::group_config::dead_letter_topic;
@@ -206,12 +206,29 @@ pub(super) fn dependants(
 fn internal_topics(snapshot: &Snapshot) -> BTreeMap<&str, Vec<&str>> {
     let groups: BTreeSet<&str> = snapshot.groups.iter().map(|report| report.group.as_str()).collect();
     let mut topics = BTreeMap::<_, Vec<_>>::new();
-    for topic in snapshot.image.topics() {
-        if let Some(group) = streams_application_ids(&topic.name).find(|id| groups.contains(id)) {
-            topics.entry(group).or_default().push(topic.name.as_str());
+    for &group in &groups {
+        for topic in named_after(&snapshot.image, group) {
+            if streams_application_ids(topic).find(|id| groups.contains(id)) == Some(group) {
+                topics.entry(group).or_default().push(topic);
+            }
         }
     }
     topics
+}
+
+/// Returns the ids of the further groups that would, if they exist, own a topic that is named after one of `groups`.
+pub(super) fn rival_applications(image: &MetadataImage, groups: &[GroupReport]) -> BTreeSet<String> {
+    let known: BTreeSet<&str> = groups.iter().map(|report| report.group.as_str()).collect();
+    let topics = known.iter().flat_map(|group| named_after(image, group));
+    let ids = topics.flat_map(|topic| streams_application_ids(topic).take_while(|id| !known.contains(id)));
+    ids.map(str::to_owned).collect()
+}
+
+/// The topics whose names begin like those of a group's internal topics.
+fn named_after<'a>(image: &'a MetadataImage, group: &str) -> Vec<&'a str> {
+    let prefix = format!("{group}-");
+    let names = image.topics_from(&prefix).map(|topic| topic.name.as_str());
+    names.take_while(|name| name.starts_with(&prefix)).collect()
 }
 
 /// Returns the topics of a group, with their roles if it is a Streams application.

@@ -22,7 +22,8 @@ use chronik_cluster::calls::{LeaderCall, Timeouts};
 use chronik_cluster::now_ms;
 use chronik_coordinator::transactions::Partitions;
 use chronik_metadata::{
-    CONSUMER_OFFSETS, Command, MetadataImage, Rewind, SAFEGUARD_LEVEL, TRANSACTION_STATE, TransactionCheck,
+    CONSUMER_OFFSETS, Command, MetadataImage, Rewind, SAFEGUARD_LEVEL, TRANSACTION_STATE, TopicSelection,
+    TransactionCheck,
 };
 use chronik_raft::GroupId;
 use chronik_status::views::rewind_command;
@@ -46,13 +47,15 @@ const MAX_HELD_BYTES: usize = 256 << 10;
 
 pub(super) async fn run(service: Arc<Transactions>, task: Task) {
     let metadata = &service.context.metadata;
-    let mut changes = metadata.changes();
+    let (mut changes, mut recovered) = (metadata.changes(), TopicSelection::default());
     loop {
         changes.mark_unchanged();
         service.registrar.recovered_producers.forget_checked(&service.context);
         let (image, now_ms) = (metadata.image(), now_ms());
-        let due =
-            image.partitions().filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
+        let topics =
+            recovered.update(&image, |topic| topic.partitions.iter().any(|it| it.recovery.is_some()));
+        let partitions = topics.into_iter().flat_map(|topic| &topic.partitions);
+        let due = partitions.filter_map(|it| image.unchecked_recovery(it, now_ms)).map(|it| it.at_ms).max();
         match due.filter(|_| service.context.leads_metadata()) {
             Some(recovered_ms) => {
                 task.record_reported(task.long_pass(service.check(&image, recovered_ms)).await);
