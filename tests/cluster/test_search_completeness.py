@@ -122,4 +122,5 @@ def test_a_search_is_complete_before_an_upgrade_is(topic):
         found, summary = search(cluster, topic, "--field", "n=1", "--since", NOON + 1, "--until", NOON + 5, code=INCOMPLETE)
         assert [one["offset"] for one in found] == [0, 5]
         assert [(one["records"], one["offset"]) for one in summary["not_compared"]] == [(1, 3)]
+        assert values(cluster, "search", topic, "--field", "n>1", code=INCOMPLETE) == ['{"n": 2}']
         assert values(cluster, "consume", topic, "--until", NOON + 3, "--last", 2) == ['{"n": 1}', "plain"]
