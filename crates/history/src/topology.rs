@@ -18,8 +18,8 @@ use chronik_raft::liveness::Leadership;
 pub struct TopologySnapshot {
     /// The metadata image.
     pub image: Arc<MetadataImage>,
-    /// The leadership of each group.
-    pub leaderships: HashMap<GroupId, Leadership>,
+    /// The leadership of each group. Successive snapshots share it while none changes.
+    pub leaderships: Arc<HashMap<GroupId, Leadership>>,
     /// How often each other node has come or gone. Odd while the node is alive.
     pub passages: HashMap<BrokerId, u64>,
     /// The nodes that had announced a stop when they last went.
@@ -112,10 +112,13 @@ fn changed_topics<'a>(before: &TopologySnapshot, after: &'a TopologySnapshot) ->
     let Some(mut ids) = after.image.topics_changed_since(&before.image) else {
         return after.image.topics().collect();
     };
-    let changed = after.leaderships.iter().filter(|(group, new)| before.leaderships.get(group) != Some(new));
-    let leaderless = before.leaderships.keys().filter(|group| !after.leaderships.contains_key(group));
-    let groups = changed.map(|(group, _)| group).chain(leaderless);
-    ids.extend(groups.filter_map(|group| Some(after.image.partition_of_group(*group)?.topic)));
+    if !Arc::ptr_eq(&before.leaderships, &after.leaderships) {
+        let changed =
+            after.leaderships.iter().filter(|(group, new)| before.leaderships.get(group) != Some(new));
+        let leaderless = before.leaderships.keys().filter(|group| !after.leaderships.contains_key(group));
+        let groups = changed.map(|(group, _)| group).chain(leaderless);
+        ids.extend(groups.filter_map(|group| Some(after.image.partition_of_group(*group)?.topic)));
+    }
     let mut topics: Vec<_> = ids.iter().filter_map(|id| after.image.topic_by_id(id)).collect();
     topics.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     topics
@@ -235,7 +238,10 @@ mod tests {
 
     fn led(leader: i32, term: u64, isr: &[i32]) -> TopologySnapshot {
         let leadership = Leadership { leader, term, isr: isr.to_vec(), read_isr: Vec::new() };
-        TopologySnapshot { leaderships: HashMap::from([(7, leadership)]), ..TopologySnapshot::default() }
+        TopologySnapshot {
+            leaderships: HashMap::from([(7, leadership)]).into(),
+            ..TopologySnapshot::default()
+        }
     }
 
     fn seen(
@@ -299,7 +305,11 @@ mod tests {
             let leadership = |term| Leadership { leader: 1, term, isr: vec![1], read_isr: Vec::new() };
             let leaderships =
                 term.iter().map(|term| (topic.partitions[3].group, leadership(*term))).collect();
-            TopologySnapshot { image: image.clone(), leaderships, ..TopologySnapshot::default() }
+            TopologySnapshot {
+                image: image.clone(),
+                leaderships: Arc::new(leaderships),
+                ..TopologySnapshot::default()
+            }
         };
         for before in [None, Some(1), Some(2)] {
             for after in [None, Some(1), Some(2)] {

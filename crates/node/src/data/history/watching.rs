@@ -34,7 +34,7 @@ const MOST_SEEN: usize = 1000;
 pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
     let mut metadata = history.context.metadata.changes();
     let mut generation = history.context.liveness.generation();
-    let mut before = history.topology();
+    let mut before = history.topology(None);
     let mut lost = Lost::new();
     let mut gatherer = Gatherer::new(history.recorder.ids());
     let (mut is_in_office, mut took) = (false, Duration::ZERO);
@@ -49,8 +49,9 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
         let mut events = Vec::new();
         if is_changed {
             tokio::time::sleep(MOMENT.max(took * REST)).await;
-            generation = history.context.liveness.generation();
-            let (began, after) = (Instant::now(), history.topology());
+            let earlier = std::mem::replace(&mut generation, history.context.liveness.generation());
+            let (began, after) =
+                (Instant::now(), history.topology((earlier == generation).then_some(&before)));
             events = gatherer.take_in(now_ms(), differences(&before, &after, &mut lost));
             before = after;
             took = began.elapsed();
@@ -62,10 +63,12 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
 }
 
 impl History {
-    fn topology(&self) -> TopologySnapshot {
+    /// `unchanged` is an earlier snapshot whose leaderships still hold.
+    fn topology(&self, unchanged: Option<&TopologySnapshot>) -> TopologySnapshot {
         TopologySnapshot {
             image: self.context.metadata.image(),
-            leaderships: self.context.liveness.leaderships(),
+            leaderships: unchanged
+                .map_or_else(|| Arc::new(self.context.liveness.leaderships()), |it| it.leaderships.clone()),
             passages: self.context.liveness.reachability_changes(),
             stopped: self.context.liveness.stopped_peers(),
             leader: self.context.metadata.leader(),

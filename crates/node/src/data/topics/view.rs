@@ -1,7 +1,7 @@
 //! Topics and brokers as clients see them: the metadata, combined with which nodes are alive and which lead now.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use uuid::Uuid;
 
@@ -10,9 +10,11 @@ use chronik_kafka::backend::{BrokerInfo, ClusterInfo, PartitionInfo, Reassignmen
 use chronik_log::epochs::leader_epoch;
 use chronik_metadata::{Broker, Partition, Topic, brokers_of};
 
-/// A topic as clients see it, and the generations of metadata and leadership that it was made from.
+/// A topic as clients see it, and what it was made from.
 pub(crate) struct Cached {
-    metadata: u64,
+    /// Keeps the topic's address from being reused.
+    topic: Weak<Topic>,
+    is_standby: bool,
     leadership: u64,
     info: Arc<TopicInfo>,
 }
@@ -44,17 +46,24 @@ impl Topics {
             .collect()
     }
 
-    /// The topic as clients see it. This is cached until the metadata or a leadership changes, so that the cost of a produce
+    /// The topic as clients see it. This is cached until the topic or a leadership changes, so that the cost of a produce
     /// request does not grow with the number of partitions.
     pub fn topic_info(&self, topic: &Topic) -> Arc<TopicInfo> {
-        let (metadata, leadership) = (self.context.metadata.generation(), self.context.liveness.generation());
+        let (image, leadership) = (self.context.metadata.image(), self.context.liveness.generation());
+        let is_standby = image.following().is_some();
         if let Some(cached) = self.infos.read().get(&topic.id)
-            && (cached.metadata, cached.leadership) == (metadata, leadership)
+            && std::ptr::eq(cached.topic.as_ptr(), topic)
+            && (cached.is_standby, cached.leadership) == (is_standby, leadership)
         {
             return cached.info.clone();
         }
         let info = self.make_topic_info(topic);
-        self.infos.write().insert(topic.id, Cached { metadata, leadership, info: info.clone() });
+        if let Some(current) = image.topic_by_id(&topic.id).filter(|it| std::ptr::eq(Arc::as_ptr(it), topic))
+        {
+            let cached =
+                Cached { topic: Arc::downgrade(current), is_standby, leadership, info: info.clone() };
+            self.infos.write().insert(topic.id, cached);
+        }
         info
     }
 
