@@ -254,6 +254,24 @@ async fn new_offsets_are_rejected_when_their_memory_is_full_and_existing_ones_go
 }
 
 #[tokio::test]
+async fn a_selection_reports_only_the_groups_of_a_topic_and_the_named_ones() {
+    let (_, c) = single_node();
+    for (id, topic) in [("reader", "t"), ("named", "u"), ("other", "u")] {
+        c.set_offsets(id.into(), vec![(topic.into(), 0, 5, String::new())]).await.unwrap();
+    }
+    // This member's assignment names no topic.
+    one_member(&c).await;
+    assert_eq!(c.report().await.unwrap().len(), 4);
+    for (topic, expected) in [(Some("t".to_owned()), &["named", "reader"][..]), (None, &["named"][..])] {
+        let selection = crate::GroupSelection { topic, groups: ["named".into(), "absent".into()].into() };
+        let reports = c.report_selected(selection).await.unwrap();
+        let mut ids: Vec<_> = reports.iter().map(|report| report.group.as_str()).collect();
+        ids.sort_unstable();
+        assert_eq!(ids, expected);
+    }
+}
+
+#[tokio::test]
 async fn a_partition_that_is_named_twice_is_stored_and_fetched_once() {
     let (node, c) = single_node();
     let mut request = commit(-1, &StrBytes::new(), 0, 1);
