@@ -103,7 +103,7 @@ pub fn changes() -> Vec<Command> {
         start(OperationKind::MoveReplicas { group: 1, partition: "orders-0".into(), replicas: vec![1, 2] }),
         Command::FinishOperation {
             id: 2,
-            result: OperationResult::Failed { reason: "no".into() },
+            result: OperationResult::Failed { reason: "no".to_owned().into() },
             now_ms: NOW_MS,
         },
         Command::CreatePartitions { topic, total: 4, replicas: None, unavailable: BTreeSet::new() },
