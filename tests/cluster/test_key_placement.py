@@ -159,6 +159,18 @@ def test_after_partitions_are_added_values_follow_the_producers_and_tombstones_f
     assert places(cluster, topic) == dict.fromkeys(before)
 
 
+def test_tombstones_follow_an_earlier_producer_and_stop_if_a_few_keys_are_unexplained(cluster, topic):
+    create(cluster, topic, 6, COMPACT)
+    write(cluster, topic, "consistent_random", KEYS[:10])
+    write(cluster, topic, "murmur2_random", [f"other-{number}" for number in range(900)])
+    for _ in range(2):
+        delete(cluster, topic)
+    assert {value for (key, _), value in places(cluster, topic).items() if key in KEYS} == {None}
+    send(cluster, topic, [{"key": "stray", "value": "v", "partition": partition} for partition in range(3)])
+    assert b"may miss its key" in delete(cluster, topic, code=USAGE).stderr
+    assert b"may miss its key" in delete(cluster, topic, "--partitioner", "murmur2").stderr
+
+
 def test_nothing_is_written_if_the_partition_of_a_key_is_uncertain(cluster, topic):
     mixed, custom = f"{topic}-mixed", f"{topic}-custom"
     for name in (mixed, custom):
@@ -207,8 +219,12 @@ def test_a_copy_lets_no_outdated_record_win_in_a_compacted_topic(cluster, topic,
         for value, partition, ms in [("new", 0, 2000), ("old", 1, 1000)]
     )
     produce = ("produce", topic, "--format", "json")
-    for flags, code in [((), USAGE), (("--yes", "--dry-run"), 0)]:
-        assert b"line 2 from partition 1 replaces" in run(cluster, *produce, *flags, stdin=(new + old).encode(), code=code).stderr
+    swapped = "".join(json.dumps(json.loads(line) | {"partition": 1, "offset": at}) + "\n" for line, at in [(old, 1), (new, 0)])
+    for lines in (new + old, swapped):
+        assert (
+            b"line 2 from partition 1 would replace" in run(cluster, *produce, "--yes", stdin=lines.encode(), code=USAGE).stderr
+        )
+        run(cluster, *produce, "--any-order", "--dry-run", stdin=lines.encode())
     run(cluster, *produce, stdin=(old + new).encode())
     assert list(places(cluster, topic).values()) == ["new"]
 

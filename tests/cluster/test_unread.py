@@ -261,6 +261,15 @@ def test_aborted_records_are_a_loss_only_for_a_group_that_receives_them(nodes, t
             position = history.position(level)
             assert (position["lag"], position["aborted"]) == (0, 50) and "first_unread_ms" not in position, position
         assert history.losses("alter", "--set=retention.ms=1") == {UNCOMMITTED: 50}
+        for preview, is_unknown in [
+            (f"topic delete {topic}", True),
+            (f"topic trim {topic} --before-offset {history.end}", True),
+            (f"group reset-offsets {history.group(UNKNOWN)} --to-latest", True),
+            (f"group delete-offsets {history.group(UNKNOWN)} --topic {topic}", True),
+            (f"topic trim {topic} --before-offset 1", False),
+        ]:
+            shown = nodes.nodes[0].ctl(*preview.split(), "--dry-run").stdout
+            assert ("it also has 50 aborted records unread" in " ".join(shown.split())) == is_unknown, shown
     history.ctl("topic", "trim", topic, "--before-offset", history.end, "--yes")
 
     def groups_with_event():

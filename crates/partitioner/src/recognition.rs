@@ -53,6 +53,13 @@ pub struct Partitioning {
     pub candidates: Vec<Partitioner>,
     /// The partition counts that the topic had earlier, for each partitioner that explains the keys with them.
     pub earlier_counts: Vec<EarlierCount>,
+    /// Another partitioner that has placed a small share of the keys, such as that of an earlier producer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub minority: Option<Partitioner>,
+    /// Whether some keys are in partitions that none of the above explains.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_strays: bool,
 }
 
 /// A smaller partition count with which a partitioner has placed some of a topic's keys.
@@ -82,15 +89,17 @@ impl Partitioning {
         self.earlier_counts.iter().filter(|earlier| self.candidates.contains(&earlier.partitioner))
     }
 
-    /// Returns the partitions to which the candidates sent a key before partitions were added.
-    pub fn earlier_partitions(&self, key: &[u8]) -> BTreeSet<i32> {
-        self.growth().map(|earlier| earlier.partitioner.partition(key, earlier.partition_count)).collect()
+    /// Returns the partitions to which the candidates sent a key before partitions were added, or the minority sends it.
+    pub fn other_partitions(&self, key: &[u8], count: i32) -> BTreeSet<i32> {
+        let earlier =
+            self.growth().map(|earlier| earlier.partitioner.partition(key, earlier.partition_count));
+        earlier.chain(self.minority.map(|minority| minority.partition(key, count))).collect()
     }
 
     /// Whether a candidate sends the key to this partition, or did so earlier.
     pub fn explains(&self, key: &[u8], partition: i32, count: i32) -> bool {
         self.candidates.iter().any(|it| it.is_random(key) || it.partition(key, count) == partition)
-            || self.earlier_partitions(key).contains(&partition)
+            || self.other_partitions(key, count).contains(&partition)
     }
 }
 
@@ -103,6 +112,11 @@ struct Placed {
 }
 
 impl Placed {
+    fn new(key: &[u8], partition: i32) -> Self {
+        let hash = |partitioner: Partitioner| (!partitioner.is_random(key)).then(|| partitioner.hash(key));
+        Self { partition, hashes: std::array::from_fn(|index| hash(Partitioner::VARIANTS[index])) }
+    }
+
     fn fits(&self, partitioner: Partitioner, count: i32) -> bool {
         self.hashes[partitioner as usize].is_none_or(|hash| modulo(hash, count) == self.partition)
     }
@@ -112,14 +126,21 @@ impl Placed {
 #[derive(Debug, Clone, Default)]
 pub struct Sample {
     keys: BTreeSet<Placed>,
+    /// Those of them that have a value.
+    with_values: BTreeSet<Placed>,
 }
 
 impl Sample {
-    /// Adds the key of a record.
+    /// Adds the key of a record that has a value.
     pub fn add(&mut self, key: &[u8], partition: i32) {
-        let hash = |partitioner: Partitioner| (!partitioner.is_random(key)).then(|| partitioner.hash(key));
-        let hashes = std::array::from_fn(|index| hash(Partitioner::VARIANTS[index]));
-        self.keys.insert(Placed { partition, hashes });
+        let placed = Placed::new(key, partition);
+        self.keys.insert(placed);
+        self.with_values.insert(placed);
+    }
+
+    /// Adds the key of a tombstone.
+    pub fn add_tombstone(&mut self, key: &[u8], partition: i32) {
+        self.keys.insert(Placed::new(key, partition));
     }
 
     /// Returns the number of keys.
@@ -128,7 +149,19 @@ impl Sample {
     }
 
     /// Finds the partitioners that explain the sample of a topic that has `count` partitions.
+    ///
+    /// Tombstones count only if the other keys are not conclusive, because one may have gone to several partitions.
     pub fn recognise(&self, count: i32) -> Partitioning {
+        let values =
+            (self.with_values.len() < self.size()).then(|| Self::of(self.with_values.clone()).explain(count));
+        values.filter(Partitioning::is_conclusive).unwrap_or_else(|| self.explain(count))
+    }
+
+    fn of(keys: BTreeSet<Placed>) -> Self {
+        Self { keys, with_values: BTreeSet::new() }
+    }
+
+    fn explain(&self, count: i32) -> Partitioning {
         if self.keys.is_empty() {
             return Partitioning { candidates: vec![Partitioner::Murmur2], ..Partitioning::default() };
         }
@@ -148,7 +181,7 @@ impl Sample {
         }
         if !exact.is_empty() {
             let evidence = evidence(&exact, Evidence::FewKeys);
-            return Partitioning { evidence, candidates: exact, earlier_counts: Vec::new() };
+            return Partitioning { evidence, candidates: exact, ..Partitioning::default() };
         }
 
         let counts: Vec<_> = Partitioner::VARIANTS.iter().map(|it| self.counts(*it, count)).collect();
@@ -165,7 +198,29 @@ impl Sample {
             earlier.map(move |partition_count| EarlierCount { partitioner, partition_count })
         });
         let evidence = evidence(&candidates, Evidence::Inconclusive);
-        Partitioning { evidence, candidates, earlier_counts: earlier_counts.collect() }
+        let found = Partitioning {
+            evidence,
+            candidates,
+            earlier_counts: earlier_counts.collect(),
+            ..Partitioning::default()
+        };
+        self.explain_strays(found, count)
+    }
+
+    /// Looks for a partitioner that has placed all keys that the candidates do not explain.
+    fn explain_strays(&self, found: Partitioning, count: i32) -> Partitioning {
+        let is_explained = |key: &Placed| {
+            found.candidates.iter().any(|it| key.fits(*it, count))
+                || found.growth().any(|earlier| key.fits(earlier.partitioner, earlier.partition_count))
+        };
+        let strays = Self::of(self.keys.iter().copied().filter(|key| !is_explained(key)).collect());
+        let is_significant =
+            strays.size() >= MIN_KEYS_OF_COUNT && strays.chance(&[count], count) <= MAX_CHANCE;
+        let minority = match all_that(|it| strays.keys.iter().all(|key| key.fits(it, count)))[..] {
+            [only] if is_significant => Some(only),
+            _ => None,
+        };
+        Partitioning { minority, has_strays: minority.is_none() && strays.size() > 0, ..found }
     }
 
     fn are_strays(&self, keys: usize) -> bool {
@@ -290,6 +345,28 @@ mod tests {
                     (&[Crc32][..], &counts[..counts.len() - 1])
                 );
             }
+        }
+    }
+
+    #[test]
+    fn the_few_keys_of_another_producer_are_explained_or_reported() {
+        let minority = sample(&[(Crc32, 6, 0..10), (Murmur2, 6, 10..610)]).recognise(6);
+        assert_eq!(
+            (&minority.candidates[..], minority.minority, minority.has_strays),
+            (&[Murmur2][..], Some(Crc32), false)
+        );
+        let grown = sample(&[(Crc32, 3, 0..4), (Crc32, 5, 4..304)]).recognise(5);
+        assert_eq!((&grown.candidates[..], grown.minority, grown.has_strays), (&[Crc32][..], None, true));
+    }
+
+    #[test]
+    fn tombstones_count_only_if_the_values_are_too_few() {
+        for (values, candidates) in [(0..40, &[Murmur2][..]), (0..0, &[Crc32])] {
+            let mut sample = sample(&[(Murmur2, 6, values)]);
+            for key in (0..40).map(key) {
+                sample.add_tombstone(&key, Crc32.partition(&key, 6));
+            }
+            assert_eq!(sample.recognise(6).candidates, candidates);
         }
     }
 

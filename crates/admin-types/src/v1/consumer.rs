@@ -311,6 +311,9 @@ pub struct OffsetChange {
     /// Whether `skipped` includes offsets that may have no record, because a leader has not read them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_upper_bound: bool,
+    /// The aborted records that `skipped` omits, because the group's isolation level is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<i64>,
     /// The requested offset, if it is out of range; `to` is then the log's start or end.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "decimal::deserialize")]
     pub out_of_range: Option<i64>,

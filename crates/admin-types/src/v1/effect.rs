@@ -34,6 +34,9 @@ pub struct Effect {
     pub unknown_partitions: Vec<i32>,
     /// Consumer groups that have not read all of these records, the greatest loss first.
     pub groups: Vec<GroupLoss>,
+    /// The most aborted records that `groups` omits for one group, because its isolation level is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<i64>,
     /// Clients that produced to or consumed from the topic in the last five minutes.
     pub clients: Vec<TopicClient>,
     /// Nodes that did not respond in time: groups that they coordinate and clients that they serve may be

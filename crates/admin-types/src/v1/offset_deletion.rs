@@ -71,4 +71,7 @@ pub struct DeletedOffset {
     /// Whether `lag` includes offsets that may have no record, because a leader has not read them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_upper_bound: bool,
+    /// The aborted records that `lag` omits, because the group's isolation level is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<i64>,
 }

@@ -17,6 +17,17 @@ pub(crate) const COMPACTION: &str =
 pub(crate) const UPPER_BOUND: &str =
     "These counts may include markers, aborted records and compacted offsets.\n";
 
+/// Returns the note below counts of unread records that omit these aborted ones.
+pub(crate) fn aborted_note(aborted: impl IntoIterator<Item = Option<i64>>) -> String {
+    let note = |aborted: i64| {
+        let aborted = count(aborted.unsigned_abs(), "aborted record");
+        format!(
+            "A group's isolation level is unknown. With read_uncommitted, it also has {aborted} unread.\n"
+        )
+    };
+    aborted.into_iter().flatten().reduce(i64::saturating_add).map(note).unwrap_or_default()
+}
+
 /// Renders the response to a change of a topic, with everything that a dry run reports.
 pub(crate) fn render_effect(response: &TopicAnswer, width: Option<u16>) -> String {
     let mut out = format!("{}\n", chronik_util::screen::visible(&response.message));
@@ -35,7 +46,10 @@ pub(crate) fn details(topic: Option<&str>, effect: &Effect, width: Option<u16>) 
         Some(topic) => (users(topic, &effect.clients, width), "their groups and clients may be missing"),
         None => (String::new(), "their partitions and groups may be missing"),
     };
-    losses(effect, width) + &users + &missing(&effect.missing_nodes, unknown, width)
+    losses(effect, width)
+        + &aborted_note([effect.aborted])
+        + &users
+        + &missing(&effect.missing_nodes, unknown, width)
 }
 
 /// Says how many records retention deletes, and how many partitions that number lacks.
@@ -70,7 +84,11 @@ pub(crate) fn starts_compaction(changes: &[ChangedValue]) -> bool {
 fn losses(effect: &Effect, width: Option<u16>) -> String {
     if effect.groups.is_empty() {
         let is_known = effect.unknown_partitions.is_empty() && effect.missing_nodes.is_empty();
-        let said = "\nNo consumer group loses unread records.\n";
+        let said = if effect.aborted.is_some() {
+            "\nNo consumer group loses committed records that it has not read.\n"
+        } else {
+            "\nNo consumer group loses unread records.\n"
+        };
         return if effect.records > 0 && is_known { said.to_owned() } else { String::new() };
     }
     let rows =

@@ -8,7 +8,7 @@ use clap::Args;
 
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
-use crate::support::effect::UPPER_BOUND;
+use crate::support::effect::{UPPER_BOUND, aborted_note};
 use crate::support::preview::DRY_RUN;
 use crate::support::table::{known, number, quantity, render, text};
 use crate::support::{completion, undo};
@@ -68,6 +68,7 @@ fn describe(deleted: &DeletedOffsets, width: Option<u16>) -> String {
     if deleted.offsets.iter().any(|offset| offset.is_upper_bound) {
         out += UPPER_BOUND;
     }
+    out += &aborted_note(deleted.offsets.iter().map(|offset| offset.aborted));
     let sentence = format!(
         "{} {} of group {}. If it reads {} again, auto.offset.reset decides where it starts.",
         if deleted.dry_run { "This deletes" } else { "Deleted" },
@@ -87,7 +88,7 @@ mod tests {
     #[test]
     fn the_preview_shows_each_offset_and_the_consequence() {
         let offset =
-            |partition, lag| DeletedOffset { partition, committed: 1_200, lag, is_upper_bound: false };
+            |partition, lag| DeletedOffset { partition, committed: 1_200, lag, ..DeletedOffset::default() };
         let offsets = vec![offset(0, Some(34)), offset(1, None)];
         let plan = DeletedOffsets { group: "billing".into(), topic: "orders".into(), dry_run: true, offsets };
         insta::assert_snapshot!("group_delete_offsets", describe(&plan, Some(80)));

@@ -6,7 +6,7 @@ use chronik_util::screen::{line, paragraph};
 use chronik_util::units::count;
 
 use crate::support::call::Call;
-use crate::support::effect::UPPER_BOUND;
+use crate::support::effect::{UPPER_BOUND, aborted_note};
 use crate::support::preview::DRY_RUN;
 use crate::support::table::{known, number, quantity, render, text};
 
@@ -69,7 +69,8 @@ fn changes(changes: &[OffsetChange], width: Option<u16>) -> String {
         _ => String::new(),
     };
     let bound = if changes.iter().any(|change| change.is_upper_bound) { UPPER_BOUND } else { "" };
-    render(&columns, rows, width) + &out_of_range(changes) + &note + bound
+    let aborted = aborted_note(changes.iter().map(|change| change.aborted));
+    render(&columns, rows, width) + &out_of_range(changes) + &note + bound + &aborted
 }
 
 /// Names the partitions whose log does not contain the offset that was asked for, so that the group is set to an end of

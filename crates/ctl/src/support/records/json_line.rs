@@ -26,7 +26,7 @@ const EXAMPLE: &str = r#"use {"key": "k", "value": "v"}, optionally with partiti
 struct JsonLine<'a> {
     #[serde(default, rename = "topic")]
     _topic: IgnoredAny,
-    offset: Option<IgnoredAny>,
+    offset: Option<serde_json::Value>,
     partition: Option<i32>,
     partition_count: Option<i32>,
     timestamp_ms: Option<i64>,
@@ -65,7 +65,11 @@ pub(super) fn parse(line: &[u8]) -> Result<Parsed> {
     let origin = match (json.partition, json.partition_count) {
         (None, _) => Origin::Unplaced,
         (Some(partition), None) if json.offset.is_none() => Origin::Named(partition),
-        (Some(partition), count) => Origin::Copied { partition, count },
+        (Some(partition), count) => Origin::Copied {
+            partition,
+            count,
+            offset: json.offset.as_ref().and_then(serde_json::Value::as_i64),
+        },
     };
     let JsonLine { timestamp_ms, key: key_bytes, value: value_bytes, headers, .. } = json;
     let record = NewRecord { timestamp_ms, key: key_bytes, value: value_bytes, headers };
@@ -81,7 +85,8 @@ fn verify(
     match (decoded, checksum) {
         (Some(decoded), Some(checksum)) if checksum::of(decoded) != checksum => bail!(
             "its field {name}_decoded was edited, but this command cannot encode it, and would write the unchanged \
-             field {name}; put the new bytes into {name}, and remove {name}_decoded"
+             field {name}; put the new bytes into {name}, and remove {name}_decoded. If a tool such as jq has rounded a \
+             number, read the lines with topic consume --no-decode"
         ),
         (Some(_), None) => Ok(Some(name)),
         _ => Ok(None),
@@ -206,10 +211,13 @@ mod tests {
             |fields: &str| parse(format!(r#"{{"value": null, {fields}}}"#).as_bytes()).unwrap().origin;
         assert_eq!(origin(r#""topic": "t", "offset": 7"#), Origin::Unplaced);
         assert_eq!(origin(r#""partition": 1"#), Origin::Named(1));
-        assert_eq!(origin(r#""partition": 1, "offset": 7"#), Origin::Copied { partition: 1, count: None });
+        assert_eq!(
+            origin(r#""partition": 1, "offset": 7"#),
+            Origin::Copied { partition: 1, count: None, offset: Some(7) }
+        );
         assert_eq!(
             origin(r#""partition": 1, "partition_count": 3"#),
-            Origin::Copied { partition: 1, count: Some(3) }
+            Origin::Copied { partition: 1, count: Some(3), offset: None }
         );
     }
 }

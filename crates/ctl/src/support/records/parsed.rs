@@ -12,6 +12,7 @@ pub(crate) enum Origin {
     Copied {
         partition: i32,
         count: Option<i32>,
+        offset: Option<i64>,
     },
 }
 

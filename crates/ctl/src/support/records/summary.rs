@@ -92,12 +92,10 @@ pub(super) fn not_read_lines(not_read: &[NotRead]) -> Vec<String> {
     }
     let line = |(reason, entries): (&str, Vec<&NotRead>)| {
         let offsets = |entry: &&NotRead| {
-            Some(format!(
-                "offsets {}-{} of partition {}",
-                entry.offset?,
-                entry.end_offset? - 1,
-                entry.partition
-            ))
+            let (first, last) = (entry.offset?, entry.end_offset? - 1);
+            let range =
+                if first == last { format!("offset {first}") } else { format!("offsets {first}-{last}") };
+            Some(format!("{range} of partition {}", entry.partition))
         };
         let all = partitions(&entries.iter().map(|entry| entry.partition).collect());
         let what = match entries.iter().map(offsets).collect::<Option<Vec<_>>>() {

@@ -53,7 +53,8 @@ impl ConsumerGroups {
         let offsets = revision.offsets().filter_map(|(_, partition, old, _)| {
             let (committed, lag) = (old?.0, lags.get(&partition));
             let is_upper_bound = lag.is_some_and(|lag| lag.is_upper_bound);
-            Some(DeletedOffset { partition, committed, lag: lag.map(|lag| lag.records), is_upper_bound })
+            let (lag, aborted) = (lag.map(|lag| lag.records), lag.and_then(|lag| lag.aborted));
+            Some(DeletedOffset { partition, committed, lag, is_upper_bound, aborted })
         });
         let offsets = offsets.collect();
         if !dry_run {

@@ -119,6 +119,7 @@ impl ConsumerGroups {
         let counts = self.count_unread(&ranges).await;
         for (change, count) in changes.iter_mut().zip(counts) {
             (change.skipped, change.is_upper_bound) = (count.records, count.is_upper_bound);
+            change.aborted = count.aborted;
         }
     }
 

@@ -148,8 +148,10 @@ impl Sampler<'_> {
         remainders.retain(|(_, offsets)| !offsets.is_empty());
         self.with_sample(move |sample| {
             for record in records {
-                if let Some(key) = record.key.filter(|_| sample.size() < ENOUGH_KEYS) {
-                    sample.add(&key, record.partition);
+                match (record.key.filter(|_| sample.size() < ENOUGH_KEYS), record.value) {
+                    (Some(key), Some(_)) => sample.add(&key, record.partition),
+                    (Some(key), None) => sample.add_tombstone(&key, record.partition),
+                    (None, _) => {}
                 }
             }
         })

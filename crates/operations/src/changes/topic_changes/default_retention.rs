@@ -60,7 +60,7 @@ impl TopicChanges {
             effect.bytes = effect.bytes.saturating_add(losses.bytes());
             ranges.extend(losses.ranges(&topic, reports.iter().map(|(_, report)| report)));
         }
-        effect.groups = self.group_losses(&ranges).await;
+        (effect.groups, effect.aborted) = self.group_losses(&ranges).await;
         Some(effect)
     }
 

@@ -81,11 +81,12 @@ impl TopicChanges {
         caller: &Caller,
     ) -> Effect {
         let ranges = losses.ranges(&topic.name, &lookup.groups);
-        let groups = self.group_losses(&ranges).await;
+        let (groups, aborted) = self.group_losses(&ranges).await;
         let mut effect = Effect {
             records: losses.records(),
             bytes: losses.bytes(),
             groups,
+            aborted,
             unknown_partitions: losses.unknown.clone(),
             clients: lookup.topic_clients(topic),
             missing_nodes: lookup.missing_nodes.clone(),
@@ -94,21 +95,20 @@ impl TopicChanges {
         effect
     }
 
-    /// The groups that would receive records from these ranges, the greatest loss first.
-    pub(super) async fn group_losses(&self, ranges: &[GroupRange<'_>]) -> Vec<GroupLoss> {
+    /// The groups that would receive records from these ranges, the greatest loss first, and [`Effect::aborted`].
+    pub(super) async fn group_losses(&self, ranges: &[GroupRange<'_>]) -> (Vec<GroupLoss>, Option<i64>) {
         let counts = self.consumer_groups.count_unread(ranges).await;
         let mut by_group = BTreeMap::<&str, RecordCount>::new();
-        for (range, count) in ranges.iter().zip(counts).filter(|(_, count)| count.records > 0) {
+        for (range, count) in ranges.iter().zip(counts) {
             *by_group.entry(&range.report.group).or_default() += count;
         }
-        let losses = by_group.into_iter().map(|(group, RecordCount { records, is_upper_bound })| GroupLoss {
-            group: group.to_owned(),
-            records,
-            is_upper_bound,
-        });
-        let mut losses: Vec<_> = losses.collect();
+        let aborted = by_group.values().filter_map(|count| count.aborted).max();
+        let loss = |(group, RecordCount { records, is_upper_bound, .. }): (&str, _)| {
+            (records > 0).then(|| GroupLoss { group: group.to_owned(), records, is_upper_bound })
+        };
+        let mut losses: Vec<_> = by_group.into_iter().filter_map(loss).collect();
         losses.sort_by_key(|loss| Reverse(loss.records));
-        losses
+        (losses, aborted)
     }
 
     /// The effect of a change that deletes the records in `going`, and otherwise leaves the topic as it is.

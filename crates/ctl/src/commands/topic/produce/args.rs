@@ -40,6 +40,10 @@ pub struct ProduceArgs {
     #[command(flatten)]
     pub placement: PlacementArgs,
 
+    /// Copy into a compacted topic even if an older record of a key would replace a newer one
+    #[arg(long)]
+    pub any_order: bool,
+
     /// How long to retry a batch; retries never write a record twice
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = chronik_util::input::seconds)]
     pub timeout: u64,

@@ -76,7 +76,7 @@ impl ProduceArgs {
         let lines = file.map_or_else(|| Lines::new(io::stdin()), Lines::new);
         let mut input = Input::new(&self, &producer, parser, lines);
         let mut placement =
-            Placement::new(&self.placement, self.partitioner, &producer, self.change.yes, now_ms() as u64);
+            Placement::new(&self.placement, self.partitioner, &producer, self.any_order, now_ms() as u64);
         let failure = copy(call, &mut input, &mut placement, &mut writer, &mut expiry).await.err();
 
         let partitions: Vec<_> = writer.written.into_values().collect();

@@ -1,39 +1,58 @@
 //! Detects that a copy into a compacted topic would make an outdated record the last one of its key. Pure.
 //!
 //! A key is in two partitions of the source if partitions were added there. A copy that places keys anew joins its
-//! records, in whatever order the partitions were read.
+//! records, in whatever order the partitions were read. Timestamps show their order, and within a partition offsets do.
 
 use std::collections::HashMap;
 
 use twox_hash::XxHash3_64;
 
+use super::report::Failure;
 use crate::support::records::parsed::{Line, Origin};
 
-/// The most keys that are remembered. They take about 50 MiB.
+/// The most keys that are remembered. They take about 100 MiB.
 const MAX_KEYS: usize = 1_500_000;
 
-/// The source partition and the timestamp of each key's last record, by the hash of the key.
+/// The place of a record in the source.
+#[derive(Clone, Copy)]
+struct Position {
+    partition: i32,
+    offset: Option<i64>,
+    timestamp_ms: Option<i64>,
+}
+
+/// The position of each key's last record, by the hash of the key.
 #[derive(Default)]
 pub(super) struct OrderCheck {
-    last: HashMap<u64, (i32, i64)>,
+    last: HashMap<u64, Position>,
 }
 
 impl OrderCheck {
-    /// Describes the conflict if a line follows a newer record of its key from another partition.
-    pub(super) fn conflict(&mut self, line: &Line) -> Option<String> {
-        let Origin::Copied { partition, count: None | Some(2..) } = line.origin else { return None };
-        let (hash, timestamp_ms) =
-            (XxHash3_64::oneshot(line.record.key.as_deref()?), line.record.timestamp_ms?);
+    /// Rejects a line that follows a newer record of its key.
+    pub(super) fn check(&mut self, line: &Line) -> Result<(), Failure> {
+        let (Origin::Copied { partition, offset, .. }, Some(key)) = (line.origin, &line.record.key) else {
+            return Ok(());
+        };
+        let (hash, timestamp_ms) = (XxHash3_64::oneshot(key), line.record.timestamp_ms);
         if self.is_full() && !self.last.contains_key(&hash) {
-            return None;
+            return Ok(());
         }
-        let (other, other_ms) = self.last.insert(hash, (partition, timestamp_ms))?;
-        (other != partition && other_ms > timestamp_ms).then(|| {
-            format!(
-                "line {} from partition {partition} replaces a newer record of its key from partition {other}",
-                line.number
-            )
-        })
+        let Some(last) = self.last.insert(hash, Position { partition, offset, timestamp_ms }) else {
+            return Ok(());
+        };
+        let (own, other, remedy) = if last.partition == partition {
+            (offset, last.offset, "keep the lines of a partition in the order of their offsets")
+        } else {
+            (timestamp_ms, last.timestamp_ms, "sort the lines by timestamp_ms")
+        };
+        if own.is_none() || own >= other {
+            return Ok(());
+        }
+        Err(Failure::not_confirmed(format!(
+            "line {} from partition {partition} would replace a newer record of its key from partition {}; {remedy} and \
+             copy them again, or pass --any-order",
+            line.number, last.partition
+        )))
     }
 
     /// Whether further keys are not checked.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use chronik_admin_types::v1::{NewRecord, Partitioning, ProducerInfo};
 use chronik_partitioner::{Evidence, Partitioner, Sample};
+use chronik_util::units::count;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
 use strum::VariantArray;
@@ -68,9 +69,8 @@ pub(super) struct Placement<'a> {
     partitioning: Option<Partitioning>,
     /// Whether `murmur2` places the keys on which the candidates differ.
     prefers_default: bool,
-    /// Present if the topic is compacted, until the user has been warned of the order.
+    /// Present if the topic is compacted, and the user has not accepted every order.
     order: Option<OrderCheck>,
-    is_confirmed: bool,
     /// Selects the partition of records without a key. As in the Java client, it changes with every batch.
     sticky: u64,
     /// Messages for the user, and how many of them have been shown.
@@ -84,7 +84,7 @@ impl<'a> Placement<'a> {
         args: &'a PlacementArgs,
         chosen: Option<Partitioner>,
         topic: &'a ProducerInfo,
-        is_confirmed: bool,
+        accepts_any_order: bool,
         seed: u64,
     ) -> Self {
         Self {
@@ -93,8 +93,8 @@ impl<'a> Placement<'a> {
             topic,
             partitioning: None,
             prefers_default: false,
-            order: (topic.requires_keys && !args.keep_partitions).then(OrderCheck::default),
-            is_confirmed,
+            order: (topic.requires_keys && !args.keep_partitions && !accepts_any_order)
+                .then(OrderCheck::default),
             sticky: seed,
             notes: Vec::new(),
             shown: 0,
@@ -182,8 +182,8 @@ impl<'a> Placement<'a> {
         };
         for line in lines {
             let rule = self.rule(&line);
-            if !matches!(rule, Rule::Kept(..)) {
-                self.check_order(&line)?;
+            if let Some(order) = self.order.as_mut().filter(|_| !matches!(rule, Rule::Kept(..))) {
+                order.check(&line)?;
             }
             let partition = match rule {
                 Rule::Any => (self.sticky % count.max(1) as u64) as i32,
@@ -191,10 +191,10 @@ impl<'a> Placement<'a> {
                 Rule::Kept(key, partition) => self.check_kept(key, partition, line.number)?,
                 Rule::ByKey(key) => {
                     let partition = self.by_key(key, line.number)?;
-                    for earlier in self.earlier_partitions(key, &line.record) {
-                        if earlier != partition {
-                            self.note(EARLIER_NOTE.into());
-                            add(earlier, line.number, line.record.clone());
+                    for other in self.other_partitions(key, &line)? {
+                        if other != partition {
+                            self.note(OTHER_PARTITIONS_NOTE.into());
+                            add(other, line.number, line.record.clone());
                         }
                     }
                     self.note_other_count(&line);
@@ -247,21 +247,6 @@ impl<'a> Placement<'a> {
         self.topic.requires_keys && record.value.is_none()
     }
 
-    fn check_order(&mut self, line: &Line) -> Result<(), Failure> {
-        let Some(conflict) = self.order.as_mut().and_then(|order| order.conflict(line)) else {
-            return Ok(());
-        };
-        let remedy = "sort the lines by timestamp_ms and copy them again";
-        if !self.is_confirmed {
-            return Err(Failure::not_confirmed(format!("{conflict}; {remedy}, or pass --yes")));
-        }
-        self.order = None;
-        self.note(format!(
-            "Warning: {conflict}, and so may later lines. To keep the newer records, {remedy}."
-        ));
-        Ok(())
-    }
-
     fn by_key(&mut self, key: &[u8], line: u64) -> Result<i32, Failure> {
         let count = self.topic.partition_count;
         let candidates = match (self.chosen, &self.partitioning) {
@@ -290,10 +275,21 @@ impl<'a> Placement<'a> {
         Err(Failure::unplaced(line, &format!("{reason}. Pass --partitioner NAME or --partition N")))
     }
 
-    /// A key's older records stay in their partition when partitions are added, so a tombstone must follow them.
-    fn earlier_partitions(&self, key: &[u8], record: &NewRecord) -> BTreeSet<i32> {
-        let found = self.partitioning.as_ref().filter(|_| self.deletes(record));
-        found.map(|found| found.earlier_partitions(key)).unwrap_or_default()
+    /// A key's older records stay in their partition when partitions are added or the producer changes, so a tombstone must
+    /// follow them.
+    fn other_partitions(&mut self, key: &[u8], line: &Line) -> Result<BTreeSet<i32>, Failure> {
+        let Some(found) = self.partitioning.as_ref().filter(|_| self.deletes(&line.record)) else {
+            return Ok(BTreeSet::new());
+        };
+        let others = found.other_partitions(key, self.topic.partition_count);
+        if found.has_strays && self.chosen.is_none() {
+            let reason = format!("{STRAYS} Pass --partition N, or --partitioner {}", self.candidate_names());
+            return Err(Failure::unplaced(line.number, &reason));
+        }
+        if found.has_strays {
+            self.note(format!("Warning: {STRAYS}"));
+        }
+        Ok(others)
     }
 
     fn check_kept(&self, key: &[u8], partition: i32, line: u64) -> Result<i32, Failure> {
@@ -334,7 +330,8 @@ impl<'a> Placement<'a> {
             return;
         }
         self.note(format!(
-            "The source has {source} partitions and this topic has {}, so the keys are repartitioned with {}.",
+            "The source has {} and this topic has {}, so the keys are repartitioned with {}.",
+            count(source.unsigned_abs().into(), "partition"),
             self.topic.partition_count,
             self.candidate_names()
         ));
@@ -352,7 +349,8 @@ impl<'a> Placement<'a> {
     }
 }
 
-const EARLIER_NOTE: &str = "Some keys date from a smaller partition count, so tombstones also go to the partitions that their keys had then.";
+const OTHER_PARTITIONS_NOTE: &str = "Some keys date from a smaller partition count or another producer, so tombstones also go to the partitions that their keys had then.";
+const STRAYS: &str = "some of the topic's keys are not where its partitioner puts them, so a tombstone may miss its key. topic search --key shows where a key is.";
 const DEFAULT_NOTE: &str = "Warning: the keys so far fit several partitioners. Where these differ, keys are placed with murmur2, as Java does it; --partitioner selects another one.";
 const UNCHECKED_ORDER_NOTE: &str = "Warning: the keys are too many to check them all. An older record may replace a newer one from another partition.";
 const COPY_REMEDY: &str = "Pass --repartition to place the keys anew, or --keep-partitions";
@@ -361,7 +359,7 @@ const COPY_REMEDY: &str = "Pass --repartition to place the keys anew, or --keep-
 fn source_sample(lines: &[Line], source_count: Option<i32>) -> Sample {
     let mut sample = Sample::default();
     for line in lines {
-        if let (Some(key), Origin::Copied { partition, count }) = (&line.record.key, line.origin)
+        if let (Some(key), Origin::Copied { partition, count, .. }) = (&line.record.key, line.origin)
             && count == source_count
         {
             sample.add(key, partition);
@@ -419,6 +417,7 @@ mod tests {
         move |key| Origin::Copied {
             partition: partitioner.partition(key, count),
             count: states_count.then_some(count),
+            offset: None,
         }
     }
 

@@ -56,7 +56,7 @@ impl Failure {
         Self { code: "partition_uncertain".into(), message, exit_code: 2, ..Self::default() }
     }
 
-    /// A risk needs `--yes`. The caller sets `next_line`.
+    /// A risk needs a flag that accepts it. The caller sets `next_line`.
     pub(super) fn not_confirmed(message: String) -> Self {
         Self { code: "not_confirmed".into(), message, exit_code: 2, ..Self::default() }
     }

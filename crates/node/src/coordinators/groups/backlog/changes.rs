@@ -45,12 +45,15 @@ pub struct RecordCount {
     pub records: i64,
     /// Whether it includes offsets that may have no record.
     pub is_upper_bound: bool,
+    /// The aborted records that it omits, because the group's isolation level is unknown.
+    pub aborted: Option<i64>,
 }
 
 impl std::ops::AddAssign for RecordCount {
     fn add_assign(&mut self, other: Self) {
         self.records = self.records.saturating_add(other.records);
         self.is_upper_bound = self.is_upper_bound || other.is_upper_bound;
+        self.aborted = self.aborted.into_iter().chain(other.aborted).reduce(i64::saturating_add);
     }
 }
 
@@ -63,7 +66,12 @@ fn count(offsets: &Range<i64>, ends: Ends<'_>, level: Option<IsolationLevel>) ->
         Some(later) => (start.backlog(level).records(length) - later, start.unscanned == end.unscanned),
         None => (start.backlog(level).records(length), false),
     });
-    RecordCount { records, is_upper_bound: !is_exact && records > 0 }
+    let aborted = ends.map(|(start, end)| start.aborted() - end.aborted());
+    RecordCount {
+        records,
+        is_upper_bound: !is_exact && records > 0,
+        aborted: aborted.filter(|aborted| *aborted > 0 && level.is_none()),
+    }
 }
 
 impl ConsumerGroups {
