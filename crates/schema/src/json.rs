@@ -28,17 +28,25 @@ pub(crate) enum Purpose {
     Search,
 }
 
+/// The result of a [`Json`].
+pub(crate) struct Written {
+    pub data: Box<RawValue>,
+    pub is_invalid: bool,
+}
+
 pub(crate) struct Json {
     text: String,
     /// The size of the values that later entries of maps have replaced. It counts towards the limit, which then bounds the time.
     replaced: usize,
     depth: usize,
     purpose: Purpose,
+    /// See [`crate::Decoded::is_invalid`].
+    pub is_invalid: bool,
 }
 
 impl Json {
     pub fn new(purpose: Purpose) -> Self {
-        Self { text: String::new(), replaced: 0, depth: 0, purpose }
+        Self { text: String::new(), replaced: 0, depth: 0, purpose, is_invalid: false }
     }
 
     /// Writes a number that floating point may not hold. For output, it is a string.
@@ -49,11 +57,13 @@ impl Json {
         }
     }
 
-    /// Writes a value of an enum. Output has its name, and a search also needs its number.
-    pub fn symbol(&mut self, name: &str, number: i64) -> Outcome {
+    /// Writes a value of an enum. Output has its name, and a search also needs its number and its other names.
+    pub fn symbol(&mut self, name: &str, number: i64, aliases: impl IntoIterator<Item = String>) -> Outcome {
         match self.purpose {
             Purpose::Output => self.scalar(name),
-            Purpose::Search => self.scalar(Symbol { name: name.to_owned(), number }),
+            Purpose::Search => {
+                self.scalar(Symbol { name: name.to_owned(), number, aliases: aliases.into_iter().collect() })
+            }
         }
     }
 
@@ -135,8 +145,11 @@ impl Json {
         Ok(())
     }
 
-    pub fn finish(self) -> Result<Box<RawValue>> {
-        Ok(RawValue::from_string(visible(&self.text).into_owned())?)
+    pub fn finish(self) -> Result<Written> {
+        Ok(Written {
+            data: RawValue::from_string(visible(&self.text).into_owned())?,
+            is_invalid: self.is_invalid,
+        })
     }
 
     fn open(&mut self, bracket: &str) -> Outcome {

@@ -70,6 +70,9 @@ pub struct Decoded {
     /// Why the schema may not be the writer's: one line, in which control characters are escaped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
+    /// Whether Protobuf's own deserializers reject it: a proto3 string is not UTF-8, or a required field is missing.
+    #[serde(skip)]
+    pub is_invalid: bool,
 }
 
 /// A key or value that has a schema, but could not be decoded.

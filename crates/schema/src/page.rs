@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use chronik_log::RecordHeader;
 
-use crate::json::Purpose;
+use crate::json::{Purpose, Written};
 use crate::schema::Schema;
 use crate::wire::{self, Framed};
 use crate::{Decoded, Decoder, Decoding, Field, Input, SchemaOrigin, Undecoded, worker};
@@ -156,9 +156,9 @@ fn run(jobs: Vec<Job>, field: Field, purpose: Purpose) -> Turn {
         let (format, named_id) = (schema.format(), framed.id);
         let result =
             match worker::guarded(|| Ok((schema.decode(field, &framed, purpose)?, schema.id_of(framed)))) {
-                Ok((data, schema_id)) => {
+                Ok((Written { data, is_invalid }, schema_id)) => {
                     bytes += data.get().len();
-                    Ok(Decoded { format, schema_id, local: false, data, warning: None })
+                    Ok(Decoded { format, schema_id, local: false, data, warning: None, is_invalid })
                 }
                 Err(error) => Err(Undecoded::new(named_id, &error)),
             };

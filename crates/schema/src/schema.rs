@@ -2,11 +2,10 @@
 
 use anyhow::{Result, anyhow, bail};
 use serde::Serialize;
-use serde_json::value::RawValue;
 
 use crate::Inconclusive;
 use crate::avro::Avro;
-use crate::json::{Json, Outcome, Purpose};
+use crate::json::{Json, Outcome, Purpose, Written};
 use crate::protobuf::Protobuf;
 use crate::window::Window;
 use crate::wire::{Field, Framed, SchemaId};
@@ -92,7 +91,7 @@ impl Schema {
     }
 
     /// A key that cannot be read as a whole may end in a window of Kafka Streams.
-    pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<Box<RawValue>> {
+    pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<Written> {
         if framed.payload.len() > MAX_PAYLOAD {
             bail!(Inconclusive(format!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20)));
         }
@@ -115,13 +114,7 @@ impl Schema {
         }
     }
 
-    fn windowed(
-        &self,
-        framed: &Framed,
-        length: usize,
-        window: Window,
-        purpose: Purpose,
-    ) -> Result<Box<RawValue>> {
+    fn windowed(&self, framed: &Framed, length: usize, window: Window, purpose: Purpose) -> Result<Written> {
         let (mut key, mut json) = (framed.clone(), Json::new(purpose));
         key.payload.truncate(length);
         json.object(|json| {

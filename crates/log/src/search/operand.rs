@@ -1,4 +1,4 @@
-//! Compares a field with the value of a condition: numbers exactly, times as instants, and strings by code point.
+//! Compares a field with the value of a condition: numbers exactly, times and durations by value, and strings by code point.
 
 use std::cmp::Ordering;
 
@@ -25,6 +25,8 @@ enum Kind {
     Number(Number),
     /// Nanoseconds since 1970.
     Time(i128),
+    /// Seconds, written as in `1.5s`.
+    Duration(Number),
     Text,
     /// Text that is marked as such, and so can be compared with any string.
     Literal,
@@ -50,6 +52,9 @@ pub struct Symbol {
     /// Its number or position.
     #[serde(rename = "\0number")]
     pub number: i64,
+    /// The other names of its number.
+    #[serde(rename = "\0aliases", default, skip_serializing_if = "Vec::is_empty")]
+    pub aliases: Vec<String>,
 }
 
 impl Symbol {
@@ -62,6 +67,7 @@ impl Symbol {
 impl Operand {
     pub fn new(text: &str) -> Self {
         let kind = Number::parse(text).map(Kind::Number).or_else(|| instant(text).map(Kind::Time));
+        let kind = kind.or_else(|| seconds(text).map(Kind::Duration));
         Self { text: text.to_owned(), kind: kind.unwrap_or(Kind::Text) }
     }
 
@@ -88,6 +94,12 @@ impl Operand {
             FieldOperator::Greater => Ordering::is_gt,
             FieldOperator::GreaterOrEqual => Ordering::is_ge,
         };
+        if let (FieldValue::String(text), Kind::Text | Kind::Number(_), Dialect::Protobuf) =
+            (found, &self.kind, dialect)
+            && seconds(text).is_some()
+        {
+            return Err(r"the field is a duration; write one in seconds like 90s, or \ before a text");
+        }
         Ok(self.order(found)?.is_some_and(is_wanted))
     }
 
@@ -99,7 +111,12 @@ impl Operand {
             (FieldValue::Number(_) | FieldValue::Symbol(_), Kind::Number(_)) => {
                 self.order(found)? == Some(Ordering::Equal)
             }
-            (FieldValue::Symbol(symbol), _) => self.text == symbol.name,
+            (FieldValue::Symbol(symbol), _) => {
+                self.text == symbol.name || symbol.aliases.contains(&self.text)
+            }
+            (FieldValue::String(text), Kind::Duration(wanted)) if dialect == Dialect::Protobuf => {
+                seconds(text).is_some_and(|found| found == *wanted)
+            }
             (FieldValue::String(text), Kind::Time(wanted)) if dialect != Dialect::Json => {
                 instant(text) == Some(*wanted)
             }
@@ -145,6 +162,9 @@ impl Operand {
             (FieldValue::String(text), Kind::Time(wanted)) => instant(text)
                 .ok_or(r"the field is not a time; to compare text, write \ before the value")?
                 .cmp(wanted),
+            (FieldValue::String(text), Kind::Duration(wanted)) => seconds(text)
+                .ok_or(r"the field is not a duration in seconds; to compare text, write \ before the value")?
+                .compare(wanted),
             (FieldValue::String(text), Kind::Text | Kind::Literal) => text.cmp(&self.text),
         };
         Ok(Some(ordering))
@@ -185,6 +205,10 @@ impl Number {
         let magnitude = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
         self.sign.cmp(&other.sign).then(if self.sign < 0 { magnitude.reverse() } else { magnitude })
     }
+}
+
+fn seconds(text: &str) -> Option<Number> {
+    Number::parse(text.strip_suffix('s')?)
 }
 
 /// Whether a text begins like a date, but is no time.

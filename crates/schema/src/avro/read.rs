@@ -63,7 +63,7 @@ impl<'a> Reader<'a> {
                 }),
                 Named::Enum(symbols) => {
                     let index = self.long()?;
-                    json.symbol(nth(symbols, index).context("an enum has no such symbol")?, index)
+                    json.symbol(nth(symbols, index).context("an enum has no such symbol")?, index, [])
                 }
                 Named::Fixed(size, meaning) => binary(self.take(*size)?, *meaning, json),
                 Named::Alias(other) => self.value(&Type::Named(*other), json),

@@ -88,9 +88,12 @@ impl Protobuf {
             Origin::Registry => vec![prefix::read_registered(&self.root, framed)?],
             Origin::Local(prefix) => prefix::read_local(&self.root, framed, prefix)?,
         };
+        json.is_invalid |= messages.iter().any(|message| message.has_invalid_string);
         match &*messages {
-            [message] => render::message(message, json),
-            all => json.array(|json| all.iter().try_for_each(|message| render::message(message, json))),
+            [message] => render::message(&message.content, json),
+            all => {
+                json.array(|json| all.iter().try_for_each(|message| render::message(&message.content, json)))
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use std::slice;
 
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
-use prost_reflect::{DynamicMessage, MessageDescriptor};
+use prost_reflect::MessageDescriptor;
 use strum::IntoEnumIterator;
 
 use super::{Root, read};
@@ -54,19 +54,19 @@ enum Fit {
 
 /// The messages of a record if it has a certain prefix.
 struct Reading {
-    messages: Vec<DynamicMessage>,
+    messages: Vec<read::Message>,
     /// The worst fit among them.
     fit: Fit,
 }
 
 /// Reads a record in Confluent's wire format with its writer's schema.
-pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<DynamicMessage> {
+pub(super) fn read_registered(root: &Root, mut framed: Framed) -> Result<read::Message> {
     let indexes = message_indexes(framed.header_rest.as_mut().unwrap_or(&mut framed.payload))?;
     read::message(&root.message(Some(&indexes))?, &framed.payload)
 }
 
 /// Reads a record with a local schema. Without `named`, the prefix is detected.
-pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> Result<Vec<DynamicMessage>> {
+pub(super) fn read_local(root: &Root, framed: Framed, named: Option<Prefix>) -> Result<Vec<read::Message>> {
     let record = Record::new(root, framed, named.is_some());
     let Some(prefix) = named else { return Ok(record.detect()?.1.messages) };
     let unfit = || format!("it does not have the prefix {prefix}; check --proto-prefix");
@@ -201,8 +201,9 @@ impl Reading {
         let mut reading = Self { messages: Vec::new(), fit: Fit::Exact };
         for bytes in parts {
             let message = read::message(descriptor, bytes)?;
-            let is_known = message.unknown_fields().next().is_none();
-            if !is_known && message.fields().next().is_none() && message.extensions().next().is_none() {
+            let content = &message.content;
+            let is_known = content.unknown_fields().next().is_none();
+            if !is_known && content.fields().next().is_none() && content.extensions().next().is_none() {
                 let name = descriptor.full_name();
                 bail!("it has only fields that {name} lacks; check --proto and --proto-message");
             }

@@ -62,6 +62,7 @@ fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
         value(found, &extension.kind(), json.key(&format!("[{}]", declared_name(extension.full_name())))?)?;
     }
     if !missing.is_empty() {
+        json.is_invalid = true;
         json.key("@missing_fields")?.array(|json| missing.iter().try_for_each(|name| json.scalar(name)))?;
     }
     let unknown: BTreeSet<_> = message.unknown_fields().map(UnknownField::number).collect();
@@ -86,7 +87,11 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
             Some(named) if declared_name(named.parent_enum().full_name()) == "google.protobuf.NullValue" => {
                 json.scalar(())
             }
-            Some(named) => json.symbol(named.name(), (*number).into()),
+            Some(named) => {
+                let all = named.parent_enum().enum_descriptor_proto().value.iter();
+                let aliases = all.filter(|other| other.number() == *number && other.name() != named.name());
+                json.symbol(named.name(), (*number).into(), aliases.map(|other| other.name().to_owned()))
+            }
             None => json.scalar(number),
         },
         Value::Message(nested) => message(nested, json),
@@ -176,9 +181,11 @@ fn any(any: &DynamicMessage, json: &mut Json) -> Outcome {
     let name = url.rsplit('/').next().unwrap_or_default();
     let packed = match &*versions(any.descriptor().parent_pool(), name) {
         [] => Err(anyhow!("the schema does not have the type of an Any")),
-        [descriptor] => read::message(descriptor, &bytes),
+        [descriptor] => read::message(descriptor, &bytes).map(|packed| packed.content),
         _ => Err(anyhow!("the schema refers to several versions of the type of an Any")),
     };
+    // A deserializer does not read the packed message.
+    let was_invalid = json.is_invalid;
     json.object(|json| {
         json.key("@type")?.scalar(&url)?;
         match &packed {
@@ -191,5 +198,7 @@ fn any(any: &DynamicMessage, json: &mut Json) -> Outcome {
                 json.key("value")?.bytes(&bytes)
             }
         }
-    })
+    })?;
+    json.is_invalid = was_invalid;
+    Ok(())
 }

@@ -71,11 +71,12 @@ async fn is_undecodable(page: &mut Page<'_>, index: usize) -> Result<bool, NotCo
     if value.is_some() && of_value.is_none() {
         return Ok(true);
     }
-    for failure in [of_key, of_value].into_iter().flatten().filter_map(Result::err) {
-        if !failure.may_be_valid {
-            return Ok(true);
+    for decoding in [of_key, of_value].into_iter().flatten() {
+        match decoding {
+            Ok(decoded) if !decoded.is_invalid => {}
+            Err(failure) if failure.may_be_valid => outcome = Err(NotCompared::Failed(failure.error)),
+            _ => return Ok(true),
         }
-        outcome = Err(NotCompared::Failed(failure.error));
     }
     outcome
 }

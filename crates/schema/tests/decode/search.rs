@@ -187,6 +187,35 @@ async fn an_enum_is_compared_by_its_name_or_its_number() {
 }
 
 #[tokio::test]
+async fn protobuf_durations_and_aliases_are_compared_by_value() {
+    let mock = Mock::protobuf(
+        "import 'google/protobuf/duration.proto'; message M { optional google.protobuf.Duration d = 1; optional S s = 2; } \
+         enum S { option allow_alias = true; NEW = 0; FAILED = 1; BROKEN = 1; }",
+    );
+    let cases = [
+        ("yes", "d>5s d<120s d=30.000s s=FAILED s=BROKEN"),
+        ("no", "d>100s d<4.5s d!=30s s!=BROKEN s!=FAILED"),
+        ("the field is a duration", "d>5 d>2m"),
+    ];
+    check(Some(&mock.decoder), b"\0\0\0\0\x01\0\x0a\x02\x08\x1e\x10\x01", &cases).await;
+}
+
+#[tokio::test]
+async fn a_message_that_deserializers_reject_is_undecodable_although_it_can_be_shown() {
+    let query = Query { undecodable: true, ..Query::default() };
+    for (schema, is_rejected) in [
+        ("syntax = 'proto3'; message M { string s = 1; }", true),
+        ("syntax = 'proto2'; message M { optional string s = 1; }", false),
+        ("syntax = 'proto2'; message M { optional bytes s = 1; required int32 n = 2; }", true),
+    ] {
+        let mock = Mock::protobuf(schema);
+        let mut page = page(Some(&mock.decoder), None, Some(b"\0\0\0\0\x01\0\x0a\x01\xff"));
+        assert_eq!(query.matches(&mut page, 0).await, Ok(is_rejected), "{schema}");
+        assert!(matches!(page.decode(0).await.1, Some(Ok(_))), "{schema}");
+    }
+}
+
+#[tokio::test]
 async fn a_record_is_undecodable_only_by_its_own_fault() {
     let (avro, down) = (Mock::avro(json!("int")), Mock::new(|_| (500, String::new())));
     let (good, cut) = (Some(&b"\0\0\0\0\x01\x02"[..]), Some(&b"\0\0\0\0\x01\x80"[..]));

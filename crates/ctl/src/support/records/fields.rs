@@ -52,11 +52,13 @@ impl FieldSearch {
 
     /// Notes which of the paths some records have.
     pub(super) async fn examine(&mut self, topic: &str, records: &[RecordView]) {
-        let decoder = self.decoder.clone();
+        let (decoder, before) = (self.decoder.clone(), std::mem::take(&mut self.examined));
         let mut page = decode::page(decoder.as_deref(), topic, records);
         for (index, record) in records.iter().enumerate() {
             self.examine_record(&mut page, index, record).await;
         }
+        // The search may have examined the same records.
+        self.examined = self.examined.max(before);
     }
 
     async fn examine_record(&mut self, page: &mut Page<'_>, index: usize, record: &RecordView) {
