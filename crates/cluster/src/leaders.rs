@@ -35,6 +35,9 @@ const MAX_QUIESCED_PER_TICK: usize = 128;
 /// How many leaderships a node that should not lead transfers in one tick. The next tick follows at once.
 const MAX_DRAINED_PER_TICK: usize = 64;
 
+/// The liveness generation, and the brokers that can take their leaderships back.
+type Situation = (u64, Vec<BrokerId>);
+
 /// Hands the leaderships of this node to the brokers that should have them.
 pub struct Leaders {
     metadata: MetadataLog,
@@ -42,8 +45,8 @@ pub struct Leaders {
     liveness: Liveness,
     /// Says whether leaderships are handed back without a rebalance, and when.
     config: Arc<LiveConfig>,
-    /// The image and the liveness generation in which this node led no partition that prefers one of these brokers.
-    at_rest: Option<(Arc<MetadataImage>, (u64, Vec<BrokerId>))>,
+    /// The image and the situation in which this node led no partition that prefers one of the situation's brokers.
+    at_rest: Option<(Arc<MetadataImage>, Situation)>,
     /// The quiesced group whose return has begun last. The next tick continues after it, so that transfers which keep
     /// failing do not hold back the others.
     last_returned: GroupId,
