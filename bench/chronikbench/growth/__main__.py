@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from chronikbench import machine
 from chronikbench.growth import apis, commands, report, routes
-from chronikbench.growth.cases import Case, idle_cores, measure
+from chronikbench.growth.cases import Case, Meter
 from chronikbench.growth.stage import Size, Stage
 from chronikbench.operations import positive
 from chronikbench.paths import BENCH
@@ -63,12 +63,12 @@ def measure_all(options: argparse.Namespace, size: Size, cases: list[Case], fail
     with started(options) as stage:
         print(f"Creating {size}", file=sys.stderr)
         stage.fill(size)
-        idle = idle_cores(stage)
-        print(f"- {size}: {idle:.2f} cores without requests")
+        meter = Meter(stage, options.rounds, options.pause)
+        print(f"- {size}: {meter.idle_cores:.2f} cores without requests")
         for case in cases:
             print(case.title, file=sys.stderr)
             try:
-                costs[case.title] = measure(stage, case, options.rounds, options.pause, idle)
+                costs[case.title] = meter.measure(case)
             except (Failed, OSError) as failure:
                 failures.append(f"`{case.title}` with {size.topics:,} topics: {failure}")
                 print(f"  failed: {failure}", file=sys.stderr)

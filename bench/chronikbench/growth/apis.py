@@ -1,5 +1,6 @@
 """The Kafka APIs, from ApiVersions. A case sends the newest version, unless `VERSIONS` names another."""
 
+import re
 import uuid
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -17,6 +18,7 @@ from definitions import Message
 TOPIC, READ, ALLOW, LITERAL, ANY = 2, 3, 3, 3, 1
 # Later versions of these are for brokers, or need a round trip for the member's id.
 VERSIONS = {"AddPartitionsToTxn": 3, "JoinGroup": 3}
+READS = re.compile("Describe|^List|^(ApiVersions|Fetch|FindCoordinator|Heartbeat|Metadata|OffsetFetch|OffsetForLeaderEpoch)$")
 Fields = Callable[[Stage], Message]
 
 
@@ -43,6 +45,7 @@ def joined(stage: Stage) -> Message:
     response = stage.kafka("JoinGroup", VERSIONS["JoinGroup"], **join(stage))
     member = {"member_id": response["member_id"]}
     identity = member | {"group_id": stage.new, "generation_id": response["generation_id"]}
+    identity |= {"protocol_type": "bench", "protocol_name": "range"}
     return identity | {"members": [member], "assignments": [member | {"assignment": b""}]}
 
 
@@ -178,7 +181,10 @@ CLEAN_UP: dict[str, Sequence[Step]] = {
 OMISSIONS = {
     "It needs a listener with logins": ["SaslHandshake", "SaslAuthenticate"],
     "It needs a hanging transaction": ["WriteTxnMarkers"],
-    "A node changes nothing for it": ["AlterReplicaLogDirs", "UpdateFeatures"],
+    "A node changes nothing for it": [
+        *("AlterReplicaLogDirs", "UpdateFeatures", "AddRaftVoter", "RemoveRaftVoter", "UnregisterBroker"),
+        *(f"{verb}DelegationToken" for verb in ("Create", "Describe", "Expire", "Renew")),
+    ],
 }
 
 
@@ -195,7 +201,7 @@ def case(title: str, fields_of: Fields) -> Case:
     def send(_: Stage) -> None:
         checked(api, clients[0].send(api, VERSIONS.get(api), **fields))
 
-    return Case(api, title, send, [prepare], CLEAN_UP.get(api, ()))
+    return Case(api, title, send, [prepare], CLEAN_UP.get(api, ()), is_read=bool(READS.search(api)))
 
 
 def table(stage: Stage) -> Table:

@@ -10,7 +10,7 @@ from chronikbench.growth.stage import Stage
 # isort: split
 from waiting import Failed
 
-JOINING = "4 --kafka $closed1 --wal $closed2 --raft $closed3 --dry-run"
+JOINING = "5 --kafka $closed1 --wal $closed2 --raft $closed3 --dry-run"
 READS = """
 acl check --principal User:alice --operation read --topic orders
 acl list
@@ -103,9 +103,10 @@ CHANGES: list[Change] = [
     ("link delete $new --yes", [o.LINK], []),
     ("link pause $new --yes", [o.LINK], [o.NO_LINK]),
     ("link resume $new --yes", [o.LINK, o.PAUSED_LINK], [o.NO_LINK]),
-    ("node remove 3 --force --dry-run", [], []),
-    ("remove-node 3 --force --dry-run", [], []),
-    ("partition move $new-0 --replicas 1,2 --dry-run", [o.topic], []),
+    ("node remove 4 --dry-run", [], []),
+    ("node scale-down 4 --dry-run", [], []),
+    ("remove-node 4 --dry-run", [], []),
+    ("partition move $new-0 --replicas 1,2,3 --dry-run", [o.topic], []),
     ("partition transfer-leader $new-0 --to $follower --yes", [o.topic], []),
     ("quota delete --user $new --yes", [o.QUOTA], []),
     ("quota set --user $new producer_byte_rate=10MB --yes", [], [o.NO_QUOTA]),
@@ -130,7 +131,7 @@ OMISSIONS = {
     ],
     "It starts a cluster of its own": ["demo"],
     "It needs a standby, or an archive with a second history": ["promote", "backup abandon", "backup resume", "backup unfence"],
-    "It needs a node to spare": ["node replace", "node scale-down"],
+    "It needs a failed node": ["node replace"],
     "It needs a running operation, which would disturb the other cases": ["operation cancel"],
     "It needs a transaction that a recovery has left incomplete": ["transaction acknowledge"],
 }

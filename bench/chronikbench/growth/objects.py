@@ -31,17 +31,17 @@ NO_TRANSACTION = 'POST transactions/abort {"transactional_id": "$new"}'
 
 
 def topic(stage: Stage) -> None:
-    """One partition with ten records. `$follower` is a node that does not lead it."""
+    """One partition with ten records. `$follower` is a node that follows it."""
     stage.create_topics({stage.new: 1})
     path = f"partitions/{stage.new}/0"
     view = until(lambda: (it := stage.request("GET", path))["state"] == "healthy" and it, "a new topic is in sync", SECONDS)
-    stage.variables["follower"] = str(view["leader"] % 3 + 1)
+    stage.variables["follower"] = str(next(node for node in view["replicas"] if node != view["leader"]))
     stage.request("POST", f"topics/{stage.new}/records/write", {"partition": 0, "records": [{"value": "paid"}] * 10})
 
 
 def key(stage: Stage) -> None:
     """`$key` is its id."""
-    stage.variables["key"] = stage.request("POST", "keys", {"name": stage.new, "role": "read"})["key"]["id"]
+    stage.variables["key"] = stage.request("POST", "keys", {"name": stage.new, "role": "read"})["id"]
 
 
 def member(stage: Stage) -> None:

@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterator
 
 # Smaller times are mostly noise, so a growth counts from this one.
-FLOOR_SECONDS = 0.002
+FLOOR_SECONDS = 0.001
 
 
 @dataclasses.dataclass(frozen=True)

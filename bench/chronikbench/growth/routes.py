@@ -35,10 +35,9 @@ def new(*before: Step, after: Sequence[Step] = (), **body: Any) -> Request:
     return Request("$new", REAL | body, before, after)
 
 
-JOINING = {"kafka_addr": "$closed1", "wal_addr": "$closed2", "raft_addr": "$closed3"}
+JOINING = {"node_id": 5, "kafka_addr": "$closed1", "wal_addr": "$closed2", "raft_addr": "$closed3"}
 REQUESTS = {
     "POST /admin/add-node": Request(body=DRY | JOINING),
-    "POST /admin/remove-node": Request(body={"node_id": 3, "force": True}),
     "DELETE acls": new(o.ACL, filters=[{"principal": "User:$new"}]),
     "POST acls": new(after=[o.NO_ACL], acls=[acl("User:$new", "topic", "orders")]),
     "GET acls/check": Request(query="principal=User:alice&operation=read&resource_type=topic&name=orders"),
@@ -71,7 +70,7 @@ REQUESTS = {
     "POST links/{link}/reattach": Request(body={"topics": ["promoted"]}),
     "POST links/{link}/resume": new(o.LINK, o.PAUSED_LINK, after=[o.NO_LINK]),
     "GET operations/{id}": Request("$operation"),
-    "POST partitions/{topic}/{partition}/replicas": Request(body={"replicas": [1, 2]}),
+    "POST partitions/{topic}/{partition}/leader": new(o.topic, to=None),
     "DELETE quotas": new(o.QUOTA, entity={"user": "$new"}),
     "PATCH quotas": new(after=[o.NO_QUOTA], entity={"user": "$new"}),
     "POST recovery": Request(body={"lost": []}),
@@ -96,7 +95,7 @@ OMISSIONS = {
     "It needs a standby, or an archive with a second history": [
         *("POST promote", "POST backup/resume", "POST backup/unfence", "POST backup/timelines/{timeline}/abandon")
     ],
-    "It needs a node to spare": ["POST nodes/{id}/replacement"],
+    "It needs a failed node": ["POST nodes/{id}/replacement"],
     "It needs a running operation, which would disturb the other cases": ["POST operations/{id}/cancel"],
     "It needs a transaction that a recovery has left incomplete": ["POST transactions/acknowledge"],
     "It needs dead letters": ["POST groups/{group}/redeliver-letters"],
@@ -122,7 +121,7 @@ def case(route: str, example: dict[str, Any] | None, request: Request) -> Case |
     if example is not None:
         body = {name: value for name, value in (local(example) | request.body).items() if value is not None}
         line, title = f"{line} {json.dumps(body)}", route + " (dry run)" * bool(body.get("dry_run"))
-    return Case(route, title, line, request.before, request.after)
+    return Case(route, title, line, request.before, request.after, is_read=route.startswith("GET "))
 
 
 def table(document: dict[str, Any]) -> Table:

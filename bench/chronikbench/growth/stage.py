@@ -79,7 +79,7 @@ def produce(bootstrap: str, topic: str, count: int) -> None:
 
 
 class Stage:
-    """Three nodes with ACLs and an archive, and one more node as the source of a cluster link."""
+    """Four nodes with ACLs and an archive, so that one could be removed. A fifth is the source of a cluster link."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         options.data_dir.mkdir(parents=True, exist_ok=True)
@@ -98,8 +98,9 @@ class Stage:
         (self.directory / "archive").mkdir()
         common = {"scrub_interval_ms": 0, "health": {"disk_low_percent": 0}, "cluster.raft": {"election_timeout_ms": 5000}}
         archive = {"backend": "local", "bucket": str(self.directory / "archive")}
-        own = {"acl": {"enabled": True}, "object_store": archive, "auto_leader_rebalance": False}
-        for cluster, count, settings in [(self.cluster, 3, common | own), (self.source, 1, common)]:
+        own: Message = {"acl": {"enabled": True}, "object_store": archive, "auto_leader_rebalance": False}
+        own["broker"] = {"group_initial_rebalance_delay_ms": 0}
+        for cluster, count, settings in [(self.cluster, 4, common | own), (self.source, 1, common)]:
             cluster.node_class = type("StageNode", (ThreadedNode,), {"settings": settings})
             cluster.prepare(count)
             cluster.start()
@@ -180,7 +181,7 @@ class Stage:
         self.kafka("OffsetCommit", group_id=group, topics=[self.named(topic) | {"partitions": offsets}])
 
     def cpu_seconds(self) -> float:
-        """Of the three nodes, from the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
+        """Of the four nodes, from the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
         return sum(time.clock_gettime(~node.process.pid << 3 | 2) for node in self.cluster.nodes)
 
     @property
