@@ -208,7 +208,7 @@ async fn a_message_that_deserializers_reject_is_undecodable_although_it_can_be_s
         ("syntax = 'proto2'; message M { optional string s = 1; }", false),
         ("syntax = 'proto2'; message M { optional bytes s = 1; required int32 n = 2; }", true),
     ] {
-        let mock = Mock::protobuf(schema);
+        let mock = Mock::serving(json!({"schemaType": "PROTOBUF", "schema": schema}));
         let mut page = page(Some(&mock.decoder), None, Some(b"\0\0\0\0\x01\0\x0a\x01\xff"));
         assert_eq!(query.matches(&mut page, 0).await, Ok(is_rejected), "{schema}");
         assert!(matches!(page.decode(0).await.1, Some(Ok(_))), "{schema}");
