@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import signal
 import time
 
 import pytest
@@ -29,6 +30,10 @@ LONG_FILES = {
 
 def pytest_configure():
     WATCHDOG.is_enabled = True
+    # Under nohup or in the background, the programs would inherit ignored signals. They do not inherit a handler.
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+        if signal.getsignal(number) == signal.SIG_IGN:
+            signal.signal(number, lambda *_: None)
 
 
 def pytest_collection_modifyitems(items):
