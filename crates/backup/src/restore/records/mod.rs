@@ -306,6 +306,8 @@ impl Archive {
             self.copy(&search.store, &log, one, at..end, skips_below, CommitRule::Abort(&from.aborted))
                 .await?;
         }
+        // An earlier leader may have finished the partition meanwhile.
+        self.context.metadata.image().restoring(partition.id()).ok_or(RestoreError::Over)?;
         Self::complete(one).await?;
         if from.follows
             && let Some(start) = search.bounds(from.topic, from.partition).current_start()
@@ -328,15 +330,18 @@ impl Archive {
         let (mut errors, mut is_last) = (Vec::new(), false);
         while !is_last {
             is_last = timeout(FINISH_INTERVAL, has_ended.notified()).await.is_ok();
-            let mut all = std::mem::take(&mut *complete.lock());
-            // The leader of a later term seals and finishes the partition itself.
-            all.retain(|one| one.partition.ready_term() == Some(one.term));
+            let mut waiting = std::mem::take(&mut *complete.lock());
             let size =
                 if self.context.metadata.image().level() >= SAFEGUARD_LEVEL { MAX_FINISHED } else { 1 };
-            for batch in all.chunks(size) {
-                if let Err(e) = self.finish(batch).await {
-                    warn!(partition = batch[0].name, "cannot restore the partition; retrying: {e}");
-                    errors.push(format!("cannot restore {}: {e}", batch[0].name));
+            while !waiting.is_empty() {
+                let mut batch = waiting.split_off(waiting.len().saturating_sub(size));
+                // The leader of a later term seals and finishes the partition itself.
+                batch.retain(|one| one.partition.ready_term() == Some(one.term));
+                let Some(first) = batch.first() else { continue };
+                if let Err(e) = self.finish(&batch).await {
+                    warn!(partition = first.name, "cannot restore the partition; retrying: {e}");
+                    errors.extend(is_last.then(|| format!("cannot restore {}: {e}", first.name)));
+                    complete.lock().extend(waiting.into_iter().chain(batch));
                     break;
                 }
             }
