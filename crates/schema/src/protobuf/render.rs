@@ -88,9 +88,8 @@ fn value(found: &Value, kind: &Kind, json: &mut Json) -> Outcome {
                 json.scalar(())
             }
             Some(named) => {
-                let all = named.parent_enum().enum_descriptor_proto().value.iter();
-                let aliases = all.filter(|other| other.number() == *number && other.name() != named.name());
-                json.symbol(named.name(), (*number).into(), aliases.map(|other| other.name().to_owned()))
+                let mut names = named.name().split(SUFFIX_SEPARATOR);
+                json.symbol(names.next().unwrap_or_default(), (*number).into(), names.map(str::to_owned))
             }
             None => json.scalar(number),
         },

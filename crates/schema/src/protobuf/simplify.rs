@@ -2,9 +2,10 @@
 //!
 //! Options go, because the library parses their values with unlimited recursion, and because their definitions are often
 //! not in the registry. Map entries are checked, because the library panics on a malformed one.
-//! Aliases of enum values go, because the library would show any of a number's names, and protoc shows the first.
+//! Aliases of an enum value become suffixes of its first name, because the library would show any of the names, and protoc
+//! shows the first.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use anyhow::{Result, anyhow, bail};
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
@@ -108,8 +109,7 @@ impl Simplifier {
             self.count(value.name())?;
             self.record(value.options.take().map(|options| options.uninterpreted_option));
         }
-        let mut numbers = HashSet::new();
-        enumeration.value.retain(|value| numbers.insert(value.number()));
+        join_aliases(enumeration);
         self.count(enumeration.name())
     }
 
@@ -129,8 +129,24 @@ impl Simplifier {
     }
 }
 
-/// Separates a field's name from the suffix that [`distinguish_names`] adds.
+/// Separates a field's name from the suffix that [`distinguish_names`] adds, and an enum value's name from its aliases.
 pub(super) const SUFFIX_SEPARATOR: char = '#';
+
+/// Keeps one value for each number, whose name has all names of the number.
+fn join_aliases(enumeration: &mut EnumDescriptorProto) {
+    let mut positions = HashMap::new();
+    for value in std::mem::take(&mut enumeration.value) {
+        let position = *positions.entry(value.number()).or_insert(enumeration.value.len());
+        match enumeration.value.get_mut(position) {
+            Some(first) => {
+                let names = first.name.get_or_insert_default();
+                names.push(SUFFIX_SEPARATOR);
+                names.push_str(value.name());
+            }
+            None => enumeration.value.push(value),
+        }
+    }
+}
 
 /// The library rejects names that differ only in case or underscores, such as `userid` and `user_id`. protoc accepts them.
 fn distinguish_names(fields: &mut [FieldDescriptorProto]) {
