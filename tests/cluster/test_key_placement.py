@@ -225,6 +225,8 @@ def test_a_copy_lets_no_outdated_record_win_in_a_compacted_topic(cluster, topic,
             b"line 2 from partition 1 would replace" in run(cluster, *produce, "--yes", stdin=lines.encode(), code=USAGE).stderr
         )
         run(cluster, *produce, "--any-order", "--dry-run", stdin=lines.encode())
+    kept = swapped.replace('"partition": 1', '"partition": 0').replace('"partition_count": 2', f'"partition_count": {partitions}')
+    assert b"in the order of their offsets" in run(cluster, *produce, stdin=kept.encode(), code=USAGE).stderr
     run(cluster, *produce, stdin=(old + new).encode())
     assert list(places(cluster, topic).values()) == ["new"]
 

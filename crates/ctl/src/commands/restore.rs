@@ -167,7 +167,11 @@ fn progress(status: &BackupStatus, names: &[String], restored: &mut RestoreResul
     let is_loading = topics.is_empty() || topics.iter().any(|topic| names.contains(topic));
     let all = status.restoring.filter(|_| is_loading && stopped.is_empty())?;
     let number = |records: i64| grouped(records.unsigned_abs());
-    Some(format!("Restoring: {} of {} records", number(all.restored), number(all.records)))
+    // The status omits the partitions that are complete.
+    let own = restored.topics.iter().filter(|topic| topic.obstacle.is_none());
+    let total = own.map(|topic| topic.records).fold(0, i64::saturating_add).max(all.records);
+    let remaining = (all.records - all.restored).max(0);
+    Some(format!("Restoring: {} of {} records", number(total - remaining), number(total)))
 }
 
 const TOPICS: [Column; 5] = [

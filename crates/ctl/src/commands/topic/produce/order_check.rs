@@ -21,20 +21,23 @@ struct Position {
     timestamp_ms: Option<i64>,
 }
 
-/// The position of each key's last record, by the hash of the key.
+/// The position of each key's last record, by the hash of the key and its partition in the target.
 #[derive(Default)]
 pub(super) struct OrderCheck {
     last: HashMap<u64, Position>,
+    is_incomplete: bool,
 }
 
 impl OrderCheck {
-    /// Rejects a line that follows a newer record of its key.
-    pub(super) fn check(&mut self, line: &Line) -> Result<(), Failure> {
+    /// Rejects a line that follows a newer record of its key into the partition `target`.
+    pub(super) fn check(&mut self, line: &Line, target: i32) -> Result<(), Failure> {
         let (Origin::Copied { partition, offset, .. }, Some(key)) = (line.origin, &line.record.key) else {
             return Ok(());
         };
-        let (hash, timestamp_ms) = (XxHash3_64::oneshot(key), line.record.timestamp_ms);
-        if self.is_full() && !self.last.contains_key(&hash) {
+        let (hash, timestamp_ms) =
+            (XxHash3_64::oneshot_with_seed(target.unsigned_abs().into(), key), line.record.timestamp_ms);
+        if self.last.len() >= MAX_KEYS && !self.last.contains_key(&hash) {
+            self.is_incomplete |= partition != target;
             return Ok(());
         }
         let Some(last) = self.last.insert(hash, Position { partition, offset, timestamp_ms }) else {
@@ -55,8 +58,8 @@ impl OrderCheck {
         )))
     }
 
-    /// Whether further keys are not checked.
-    pub(super) fn is_full(&self) -> bool {
-        self.last.len() >= MAX_KEYS
+    /// Whether a key that has changed its partition was not checked.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.is_incomplete
     }
 }

@@ -93,8 +93,7 @@ impl<'a> Placement<'a> {
             topic,
             partitioning: None,
             prefers_default: false,
-            order: (topic.requires_keys && !args.keep_partitions && !accepts_any_order)
-                .then(OrderCheck::default),
+            order: (topic.requires_keys && !accepts_any_order).then(OrderCheck::default),
             sticky: seed,
             notes: Vec::new(),
             shown: 0,
@@ -181,11 +180,7 @@ impl<'a> Placement<'a> {
             records.push(record);
         };
         for line in lines {
-            let rule = self.rule(&line);
-            if let Some(order) = self.order.as_mut().filter(|_| !matches!(rule, Rule::Kept(..))) {
-                order.check(&line)?;
-            }
-            let partition = match rule {
+            let partition = match self.rule(&line) {
                 Rule::Any => (self.sticky % count.max(1) as u64) as i32,
                 Rule::Fixed(partition) => partition,
                 Rule::Kept(key, partition) => self.check_kept(key, partition, line.number)?,
@@ -201,9 +196,12 @@ impl<'a> Placement<'a> {
                     partition
                 }
             };
+            if let Some(order) = &mut self.order {
+                order.check(&line, partition)?;
+            }
             add(partition, line.number, line.record);
         }
-        if self.order.as_ref().is_some_and(OrderCheck::is_full) {
+        if self.order.as_ref().is_some_and(OrderCheck::is_incomplete) {
             self.note(UNCHECKED_ORDER_NOTE.into());
         }
         Ok(chunk)
