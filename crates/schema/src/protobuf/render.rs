@@ -10,6 +10,7 @@ use prost_reflect::{Cardinality, DynamicMessage, Kind, MapKey, ReflectMessage, U
 
 use super::link::{declared_name, versions};
 use super::names::Definition;
+use super::simplify::SUFFIX_SEPARATOR;
 use super::{built_in, read};
 use crate::json::{Json, Outcome};
 use crate::scalars::{self, SECOND};
@@ -51,7 +52,7 @@ fn plain(message: &DynamicMessage, json: &mut Json) -> Outcome {
 fn fields(message: &DynamicMessage, json: &mut Json) -> Outcome {
     let mut missing = Vec::new();
     for field in message.descriptor().fields() {
-        let name = field.name().split(super::simplify::SUFFIX_SEPARATOR).next().unwrap_or_default();
+        let name = field.name().split(SUFFIX_SEPARATOR).next().unwrap_or_default();
         if !field.supports_presence() || message.has_field(&field) {
             value(&message.get_field(&field), &field.kind(), json.key(name)?)?;
         } else if field.cardinality() == Cardinality::Required {
