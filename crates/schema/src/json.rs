@@ -29,7 +29,7 @@ pub(crate) enum Purpose {
 }
 
 /// The result of a [`Json`].
-pub(crate) struct Written {
+pub(crate) struct JsonText {
     pub data: Box<RawValue>,
     pub is_invalid: bool,
 }
@@ -145,8 +145,8 @@ impl Json {
         Ok(())
     }
 
-    pub fn finish(self) -> Result<Written> {
-        Ok(Written {
+    pub fn finish(self) -> Result<JsonText> {
+        Ok(JsonText {
             data: RawValue::from_string(visible(&self.text).into_owned())?,
             is_invalid: self.is_invalid,
         })

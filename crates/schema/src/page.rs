@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use chronik_log::RecordHeader;
 
-use crate::json::{Purpose, Written};
+use crate::json::{JsonText, Purpose};
 use crate::schema::Schema;
 use crate::wire::{self, Framed};
 use crate::{Decoded, Decoder, Decoding, Field, Input, SchemaOrigin, Undecoded, worker};
@@ -156,7 +156,7 @@ fn run(jobs: Vec<Job>, field: Field, purpose: Purpose) -> Turn {
         let (format, named_id) = (schema.format(), framed.id);
         let result =
             match worker::guarded(|| Ok((schema.decode(field, &framed, purpose)?, schema.id_of(framed)))) {
-                Ok((Written { data, is_invalid }, schema_id)) => {
+                Ok((JsonText { data, is_invalid }, schema_id)) => {
                     bytes += data.get().len();
                     Ok(Decoded { format, schema_id, local: false, data, warning: None, is_invalid })
                 }

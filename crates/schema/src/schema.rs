@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::Inconclusive;
 use crate::avro::Avro;
-use crate::json::{Json, Outcome, Purpose, Written};
+use crate::json::{Json, JsonText, Outcome, Purpose};
 use crate::protobuf::Protobuf;
 use crate::window::Window;
 use crate::wire::{Field, Framed, SchemaId};
@@ -91,7 +91,7 @@ impl Schema {
     }
 
     /// A key that cannot be read as a whole may end in a window of Kafka Streams.
-    pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<Written> {
+    pub fn decode(&self, field: Field, framed: &Framed, purpose: Purpose) -> Result<JsonText> {
         if framed.payload.len() > MAX_PAYLOAD {
             bail!(Inconclusive(format!("the payload is larger than {} MiB", MAX_PAYLOAD >> 20)));
         }
@@ -114,7 +114,7 @@ impl Schema {
         }
     }
 
-    fn windowed(&self, framed: &Framed, length: usize, window: Window, purpose: Purpose) -> Result<Written> {
+    fn windowed(&self, framed: &Framed, length: usize, window: Window, purpose: Purpose) -> Result<JsonText> {
         let (mut key, mut json) = (framed.clone(), Json::new(purpose));
         key.payload.truncate(length);
         json.object(|json| {
