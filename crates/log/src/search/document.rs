@@ -45,9 +45,8 @@ impl Descent<'_> {
                 return self.any(json, Step::Member(name), rest, depth);
             }
             (_, Some(_)) => return Ok(false),
-            (Some(b'{'), None) => Symbol::parse(json)
-                .filter(|_| self.dialect != Dialect::Json)
-                .map_or(FieldValue::Object, FieldValue::Symbol),
+            (Some(b'{'), None) if self.dialect == Dialect::Json => FieldValue::Object,
+            (Some(b'{'), None) => Symbol::parse(json).map_or(FieldValue::Object, FieldValue::Symbol),
             (Some(b'"'), None) => {
                 FieldValue::String(serde_json::from_str(json).map_err(|_| Incomparable::Invalid)?)
             }
