@@ -355,7 +355,7 @@ mod tests {
             (&minority.candidates[..], minority.minority, minority.has_strays),
             (&[Murmur2][..], Some(Crc32), false)
         );
-        let grown = sample(&[(Crc32, 3, 0..4), (Crc32, 5, 4..304)]).recognise(5);
+        let grown = sample(&[(Crc32, 3, 0..2), (Crc32, 5, 2..302)]).recognise(5);
         assert_eq!((&grown.candidates[..], grown.minority, grown.has_strays), (&[Crc32][..], None, true));
     }
 
