@@ -208,6 +208,11 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--topics", type=positive, default=1000, help="in the file that is applied")
     parser.add_argument("--rounds", type=positive, default=5, help="of each repeatable command; the median counts")
     parser.add_argument("--seconds", type=positive, default=10, help="of each latency measurement")
+    return parse_with_programs(parser, "kcat")
+
+
+def parse_with_programs(parser: argparse.ArgumentParser, *tools: str) -> argparse.Namespace:
+    """Adds the options that select the programs, parses the arguments, and checks that the programs and tools exist."""
     parser.add_argument(
         "--server", type=pathlib.Path, default=server_binary(), help="default: CHRONIK_SERVER, or the release build"
     )
@@ -217,9 +222,10 @@ def parse_options() -> argparse.Namespace:
     options.server, options.data_dir = options.server.absolute(), options.data_dir.absolute()
     os.environ["CHRONIK_SERVER"] = str(options.server)
     options.ctl = (options.ctl or pathlib.Path(ctl_binary())).absolute()
-    for program in (options.server, options.ctl, "kcat"):
+    for program in (options.server, options.ctl, *tools):
         if not shutil.which(program):
-            parser.error(f"{program} is missing; build it with cargo build --release, or run tests/install.sh for kcat")
+            remedy = "run tests/install.sh" if program in tools else "build it with cargo build --release"
+            parser.error(f"{program} is missing; {remedy}")
     return options
 
 

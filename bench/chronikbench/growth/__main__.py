@@ -3,10 +3,7 @@
 import argparse
 import contextlib
 import dataclasses
-import os
-import pathlib
 import re
-import shutil
 import sys
 from collections.abc import Iterator
 
@@ -14,12 +11,10 @@ from chronikbench import machine
 from chronikbench.growth import apis, commands, report, routes
 from chronikbench.growth.cases import Case, Meter
 from chronikbench.growth.stage import Size, Stage
-from chronikbench.operations import positive
-from chronikbench.paths import BENCH
+from chronikbench.operations import parse_with_programs, positive
 from chronikbench.process import allow_many_files
 
 # isort: split
-from node import ctl_binary, server_binary
 from waiting import Failed
 
 FACTOR = 10
@@ -36,19 +31,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--pause", type=float, default=0, help="seconds before each round, in which the nodes' caches expire")
     parser.add_argument("--only", type=re.compile, default="", metavar="REGEX", help="the cases whose titles match")
     parser.add_argument("--check", action="store_true", help="only check that every operation has a case or a reason")
-    parser.add_argument(
-        "--server", type=pathlib.Path, default=server_binary(), help="default: CHRONIK_SERVER, or the release build"
-    )
-    parser.add_argument("--ctl", type=pathlib.Path, help="default: CHRONIK_CTL, or the chronikctl beside the server")
-    parser.add_argument("--data-dir", type=pathlib.Path, default=BENCH / "data")
-    options = parser.parse_args()
-    options.server, options.data_dir = options.server.absolute(), options.data_dir.absolute()
-    os.environ["CHRONIK_SERVER"] = str(options.server)
-    options.ctl = (options.ctl or pathlib.Path(ctl_binary())).absolute()
-    for program in (options.server, options.ctl):
-        if not shutil.which(program):
-            parser.error(f"{program} is missing; build it with cargo build --release")
-    return options
+    return parse_with_programs(parser)
 
 
 @contextlib.contextmanager
