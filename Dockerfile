@@ -2,7 +2,7 @@
 #
 # deploy/image/build.sh builds the same image without a container engine. Keep the second stage equal to
 # deploy/image/config.json; tests/containers/test_image.py compares the two images.
-ARG BUILDER=docker.io/library/rust:1.95.0-bookworm
+ARG BUILDER=docker.io/library/rust:1.100.1-bookworm
 
 FROM $BUILDER AS build
 WORKDIR /src

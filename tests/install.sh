@@ -95,7 +95,7 @@ python_environment() {
 go_command() {
     local version
     version=$(GOTOOLCHAIN=local go env GOVERSION 2>/dev/null || true)
-    if [ -n "$version" ] && printf 'go1.26\n%s\n' "$version" | sort -VC; then
+    if [ -n "$version" ] && printf 'go1.27\n%s\n' "$version" | sort -VC; then
         command -v go
     else
         [ -x .venv/bin/go ] || .venv/bin/pip install --quiet --disable-pip-version-check -r clients/go/requirements.txt

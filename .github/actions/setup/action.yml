@@ -1,5 +1,5 @@
 name: Set up
-description: Installs the pinned compiler, and restores the compiled dependencies and the downloads of the test clients.
+description: Installs the pinned compiler and the languages of the tests, and restores the compiled dependencies and the downloads of the test clients.
 
 inputs:
   cache:
@@ -13,6 +13,17 @@ runs:
       run: |
         git config --global --add safe.directory "$PWD"
         rustup toolchain install
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: "25"
+    - uses: actions/setup-node@v5
+      with:
+        node-version-file: tests/clients/js/package.json
+        package-manager-cache: false
     - uses: Swatinem/rust-cache@v2
       with:
         shared-key: ${{ inputs.cache }}

@@ -121,7 +121,7 @@ pub struct Producer {
     /// Time of the log at its last batch.
     seen_ms: i64,
     /// The remembered batches, oldest first. A short-lived producer often has only one.
-    batches: SmallVec<[Remembered; 1]>,
+    batches: SmallVec<Remembered, 1>,
 }
 
 impl Producer {

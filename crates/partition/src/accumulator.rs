@@ -154,7 +154,7 @@ struct Inner {
 /// The batches of one request. They are queued at once, but their proposers are woken together when this is
 /// dropped. A proposer on another thread would otherwise begin a tick with the first batch alone.
 #[derive(Default)]
-pub struct Handover(SmallVec<[Arrival; 1]>);
+pub struct Handover(SmallVec<Arrival, 1>);
 
 /// An item that is queued, and whose proposer has not been woken for it.
 struct Arrival {
@@ -291,7 +291,7 @@ impl LivePartition {
     }
 
     /// Takes the next batches that fit into one entry.
-    pub(super) fn take_queued(&self) -> SmallVec<[Queued; 1]> {
+    pub(super) fn take_queued(&self) -> SmallVec<Queued, 1> {
         let mut inner = self.queue.inner.lock();
         let mut bytes = 0;
         let mut taken = SmallVec::new();

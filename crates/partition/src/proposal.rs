@@ -48,7 +48,7 @@ pub(super) struct PendingResponses {
     /// The offset at which the entry is expected to begin.
     base: i64,
     /// Each waiter, with the result that it gets once the entry is committed.
-    waiting: SmallVec<[(Result<Expected, AppendError>, Responder); 1]>,
+    waiting: SmallVec<(Result<Expected, AppendError>, Responder), 1>,
 }
 
 /// The place of a batch that is not committed yet.
@@ -91,7 +91,7 @@ pub(super) struct ProposalBuilder<'a> {
     before: &'a mut Uncommitted,
     /// The high watermark at which `before` last forgot what was applied.
     applied: Option<i64>,
-    chunks: SmallVec<[Bytes; 1]>,
+    chunks: SmallVec<Bytes, 1>,
     count: u32,
     responses: PendingResponses,
 }

@@ -49,7 +49,7 @@ struct Proposer<'a> {
     term: u64,
     uncommitted: Uncommitted,
     /// The proposals, oldest first.
-    in_flight: SmallVec<[InFlight; 1]>,
+    in_flight: SmallVec<InFlight, 1>,
     /// Whether the next proposal has to wait until one has ended.
     is_blocked: bool,
     has_failed: bool,

@@ -62,7 +62,7 @@ struct Append {
 #[derive(Default)]
 struct Memory {
     own_bytes: u64,
-    shared: SmallVec<[Allocation; 1]>,
+    shared: SmallVec<Allocation, 1>,
 }
 
 impl Memory {
@@ -72,7 +72,7 @@ impl Memory {
         let filled = body.chunks().iter().map(|chunk| {
             buffers::around(chunk).filter(|buffer| 100 * chunk.len() >= min_percent * buffer.capacity)
         });
-        if let Some(filled) = filled.collect::<Option<SmallVec<[Allocation; 1]>>>() {
+        if let Some(filled) = filled.collect::<Option<SmallVec<Allocation, 1>>>() {
             return self.shared.extend(filled);
         }
         let (copy, capacity) = buffers::gather(body.chunks());

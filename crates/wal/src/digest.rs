@@ -29,7 +29,7 @@ pub struct Digest {
     /// Base after the last entry.
     pub end: u64,
     /// The blocks; the last may be shorter than [`BLOCK`].
-    blocks: SmallVec<[Block; 1]>,
+    blocks: SmallVec<Block, 1>,
 }
 
 /// The digest of a block.

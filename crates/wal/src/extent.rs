@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::codec::{Cursor, put_varint};
 use super::digest::{BLOCK, Digest};
@@ -51,7 +51,7 @@ pub struct Extent {
     /// Index after the last entry.
     next: u64,
     /// Their terms and leaders; the first run begins at `first`.
-    runs: SmallVec<[Run; 1]>,
+    runs: SmallVec<Run, 1>,
     slots: Slots,
     /// The size of the entries in `counted`: those that were live when the extent was last counted.
     size: Size,
@@ -145,7 +145,7 @@ impl Extent {
     }
 
     /// An extent whose slots are in the footer of its file.
-    pub fn filed(file: u64, first: u64, base: u64, runs: SmallVec<[Run; 1]>, digest: Digest) -> Self {
+    pub fn filed(file: u64, first: u64, base: u64, runs: SmallVec<Run, 1>, digest: Digest) -> Self {
         let (next, size) = (first + digest.count as u64, digest.size());
         let slots = Slots::InFooter(digest);
         Self { file, first, base, next, runs, slots, size, counted: first..next }
@@ -411,7 +411,7 @@ impl DeltaCodec {
                 })
                 .collect::<Option<_>>()?
         } else {
-            smallvec![Run { first, term: self.term, leader: self.leader }]
+            SmallVec::from([Run { first, term: self.term, leader: self.leader }])
         };
         let mut extent = Extent::filed(file, first, base, runs, Digest::unpack(base, cursor)?);
         if has(Self::PARTIAL) {

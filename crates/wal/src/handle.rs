@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use parking_lot::MutexGuard;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::frame::{FrameType, Header, body_crc, frame_len};
 use super::group::{Group, Log};
@@ -65,7 +65,7 @@ impl GroupLog {
         }
         let bytes: u64 = entries.iter().map(|entry| frame_len(entry.body.len())).sum();
         // Computed before the lock is taken, since this reads all of the bytes.
-        let checksums: SmallVec<[u32; 4]> = entries.iter().map(|entry| body_crc(&entry.body)).collect();
+        let checksums: SmallVec<u32, 4> = entries.iter().map(|entry| body_crc(&entry.body)).collect();
 
         let mut log = self.group.lock_usable()?;
         log.admit(group, &mut entries)?;
@@ -178,7 +178,7 @@ impl GroupLog {
         groups.remove(&group);
         self.shared.corrupt_entries.forget(group);
         waiting.forget_commit(group);
-        let frames = smallvec![(self.header(FrameType::Tombstone), Body::empty())];
+        let frames = SmallVec::from([(self.header(FrameType::Tombstone), Body::empty())]);
         let op = Op { group: self.group.clone(), frames, version: log.version, done };
         self.shared.queue.push(waiting, op);
         Ok(())

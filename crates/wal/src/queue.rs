@@ -20,7 +20,7 @@ pub struct Op {
     /// The group.
     pub group: Arc<Group>,
     /// The frames; their place is not known yet.
-    pub frames: SmallVec<[(Header, Body); 1]>,
+    pub frames: SmallVec<(Header, Body), 1>,
     /// The group's version when the request was made.
     pub version: u64,
     /// Called when the request is durable or has failed.

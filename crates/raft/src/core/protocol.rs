@@ -200,4 +200,4 @@ pub(crate) enum Change {
 }
 
 /// The actions of one step. A proposal to seven followers needs no allocation.
-pub(crate) type Actions = SmallVec<[Action; 8]>;
+pub(crate) type Actions = SmallVec<Action, 8>;

@@ -54,7 +54,7 @@ struct LogVersion {
     is_quarantined: bool,
     packs: Vec<Arc<Pack>>,
     /// The share of each further extent in a sealed file.
-    unpacked: SmallVec<[(u64, Holders); 1]>,
+    unpacked: SmallVec<(u64, Holders), 1>,
 }
 
 impl LogVersion {
