@@ -188,7 +188,7 @@ pub(super) fn listeners(
         if let Some(tls) = &mut tls {
             tls.client_cert_optional = certificates.are_optional.is_some_and(|set| set.value);
         }
-        let principal_mapping = certificates.mapping.map(|set| set.value).unwrap_or_default();
+        let principal_mapping = certificates.mapping.map_or_default(|set| set.value);
         if settings.is_default() {
             default = Protection { tls, principal_mapping, sasl };
             continue;

@@ -106,7 +106,7 @@ impl InFlightRequest {
 impl Traffic {
     /// The usage of the limits on connections and their memory.
     pub fn limit_usage(&self) -> Vec<Usage> {
-        self.budget.get().map(|budget| budget.usage()).unwrap_or_default()
+        self.budget.get().map_or_default(|budget| budget.usage())
     }
 
     /// The open connections, in no order.

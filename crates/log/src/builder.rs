@@ -136,7 +136,7 @@ fn zigzag(value: i64) -> u64 {
 }
 
 fn varint_len(value: i64) -> usize {
-    let bits = u64::BITS - (zigzag(value) | 1).leading_zeros();
+    let bits = (zigzag(value) | 1).bit_width();
     bits.div_ceil(7) as usize
 }
 

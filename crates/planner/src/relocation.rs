@@ -294,7 +294,7 @@ impl Planner {
     }
 
     fn destination(&self, partition: &Placement, from: i32) -> Result<i32, Obstacle> {
-        let before = self.node(from).map(self.rack_costs(partition, from)).unwrap_or_default();
+        let before = self.node(from).map_or_default(self.rack_costs(partition, from));
         self.choose(partition, from, |rack| rack.is_no_worse_than(before))
     }
 

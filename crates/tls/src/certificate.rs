@@ -56,9 +56,7 @@ pub fn hosts(certificate: &CertificateDer<'_>) -> Vec<String> {
     };
     let parsed = Parsed::from_der(certificate).ok();
     let names = parsed.and_then(|c| c.tbs_certificate().get_extension::<SubjectAltName>().ok().flatten());
-    names
-        .map(|(_, SubjectAltName(names))| names.into_iter().filter_map(describe).collect())
-        .unwrap_or_default()
+    names.map_or_default(|(_, SubjectAltName(names))| names.into_iter().filter_map(describe).collect())
 }
 
 fn address_of(bytes: &[u8]) -> Option<IpAddr> {

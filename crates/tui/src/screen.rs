@@ -335,7 +335,7 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let count = chronik_util::units::grouped(state.listed.len() as u64);
     let chosen = foot::chosen(choice);
     let list = state.client_list().filter(|_| state.view == View::Clients);
-    let period = list.map(|list| format!("{} · ", clients::period(list))).unwrap_or_default();
+    let period = list.map_or_default(|list| format!("{} · ", clients::period(list)));
     rule(buffer, area, &foot::crumbs(state), &format!("{period}{order}{chosen} · {at} of {count}"), true);
     let table = Table {
         rows: state.rows(),

@@ -31,7 +31,7 @@ pub fn watch(log: fn(&std::panic::PanicHookInfo<'_>)) {
         {
             let mut panics = PANICS.lock().unwrap_or_else(PoisonError::into_inner);
             let count = panics.as_ref().map_or(0, |earlier| earlier.count) + 1;
-            let last_location = panic.location().map(ToString::to_string).unwrap_or_default();
+            let last_location = panic.location().map_or_default(ToString::to_string);
             *panics = Some(Panics { count, last_at: Instant::now(), last_location });
         }
         log(panic);

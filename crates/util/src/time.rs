@@ -88,7 +88,7 @@ fn milliseconds(text: &str) -> Result<i64, String> {
 fn time_of_day(text: &str) -> Option<i64> {
     let (hour, rest) = text.split_once(':').filter(|(hour, _)| hour.len() <= 2 && is_digits(hour))?;
     // The offset of a named zone depends on the date.
-    let dated = Some(format!("1970-01-01T{hour:0>2}:{rest}")).filter(|_| !rest.contains('['))?;
+    let dated = (!rest.contains('[')).then(|| format!("1970-01-01T{hour:0>2}:{rest}"))?;
     Some(date(&dated)?.ms)
 }
 
@@ -224,7 +224,7 @@ mod tests {
         ] {
             let show = |ms| Timestamp::from_millisecond(ms).unwrap().strftime("%d %H:%M:%S").to_string();
             let ends: [_; 2] = Time::period(parse(since), parse(until)).into();
-            assert_eq!(ends.map(|ms| ms.map(show).unwrap_or_default()), expected, "{since} to {until}");
+            assert_eq!(ends.map(|ms| ms.map_or_default(show)), expected, "{since} to {until}");
         }
     }
 }

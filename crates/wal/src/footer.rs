@@ -109,7 +109,7 @@ pub fn decode(body: &Bytes, at: u64, file: u64, form: Form) -> Option<Vec<(Group
 fn decode_extent(cursor: &mut Cursor<'_>, end: u64, file: u64, form: Form) -> Option<Extent> {
     let (first, base, end_base) = (cursor.u64()?, cursor.u64()?, cursor.u64()?);
     let count = cursor.count(RUN)?;
-    let mut runs = SmallVec::<[Run; 1]>::with_capacity(count);
+    let mut runs = SmallVec::<Run, 1>::with_capacity(count);
     for _ in 0..count {
         runs.push(Run { first: cursor.u64()?, term: cursor.u64()?, leader: cursor.u64()? });
     }

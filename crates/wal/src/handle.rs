@@ -59,7 +59,7 @@ impl GroupLog {
         entries: impl IntoIterator<Item = Entry>,
         done: Done,
     ) -> Result<(), WalError> {
-        let (group, mut entries) = (self.group.id, SmallVec::<[Entry; 1]>::from_iter(entries));
+        let (group, mut entries) = (self.group.id, SmallVec::<Entry, 1>::from_iter(entries));
         if entries.iter().any(|entry| entry.body.len() > MAX_BODY) {
             return Err(WalError::invalid(group, format!("an entry of more than {MAX_BODY} bytes")));
         }

@@ -37,7 +37,7 @@ impl Scrubbed {
         let Self { partitions, scrubbed, since_ms } = *self;
         let within = |since_ms| format!(" within the last {}", duration(seconds_between(since_ms, now_ms)));
         let count = format!("{} of {} partitions", grouped(scrubbed), grouped(partitions));
-        count + &since_ms.map(within).unwrap_or_default()
+        count + &since_ms.map_or_default(within)
     }
 }
 

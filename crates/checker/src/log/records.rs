@@ -151,7 +151,7 @@ fn replaced(log: &Log, places: &[Place], report: &mut Report) {
 fn lost(log: &Log, sent: &Sent, places: &[Place], report: &mut Report) {
     let operations = iter::once(sent.by).chain(places.iter().flat_map(Place::witnesses));
     report.add(Kind::Lost, operations, || {
-        let offset = places.first().map(|place| format!(" at offset {}", place.offset)).unwrap_or_default();
+        let offset = places.first().map_or_default(|place| format!(" at offset {}", place.offset));
         format!("Record {} of {log} was acknowledged{offset}, and it is lost.", sent.value)
     });
 }

@@ -63,7 +63,10 @@ impl Signal {
     /// Ends the process after its report. A command that has awaited the signal has an exit code for it. Any other
     /// dies of the signal, so that a shell leaves its loop.
     pub(crate) fn exit(self) -> ! {
-        if IS_AWAITED.load(SeqCst) { low_level::exit(self.exit_code().into()) } else { self.force_exit() }
+        if IS_AWAITED.load(SeqCst) {
+            low_level::exit(self.exit_code().into())
+        }
+        self.force_exit()
     }
 
     fn force_exit(self) -> ! {

@@ -74,7 +74,7 @@ impl OidcSettings {
         kafka: Option<&OAuthBearerConfig>,
         acl: &AclConfig,
     ) -> Result<OidcConfig, ConfigError> {
-        let kafka_audiences = kafka.map(|kafka| kafka.rules.audiences.clone()).unwrap_or_default();
+        let kafka_audiences = kafka.map_or_default(|kafka| kafka.rules.audiences.clone());
         if kafka_audiences.contains(&self.audience.value) {
             let problem =
                 "it is also in oauthbearer.expected_audience, so Kafka clients would have admin tokens";
@@ -89,7 +89,7 @@ impl OidcSettings {
         Ok(OidcConfig {
             tokens: OAuthBearerConfig { keys: self.keys.value, rules },
             name_claim: self.name_claim.map_or_else(|| SUBJECT.into(), |name| name.value),
-            grants: self.grants.map(|grants| grants.value).unwrap_or_default(),
+            grants: self.grants.map_or_default(|grants| grants.value),
             kafka_audiences,
             super_users: acl.super_users.clone(),
         })

@@ -215,7 +215,7 @@ fn in_file(name: &str, value: &str) -> String {
 
 pub(crate) fn origin(config: &NodeConfig, name: &str) -> String {
     let view = config.view();
-    view.entries.into_iter().find(|entry| entry.name == name).map(|entry| entry.origin).unwrap_or_default()
+    view.entries.into_iter().find(|entry| entry.name == name).map_or_default(|entry| entry.origin)
 }
 
 fn table() -> String {

@@ -184,7 +184,7 @@ impl Member {
         let named = |(id, partitions)| Some((catalog.topic_name(id)?, partitions));
         let partitions = by_topic(self.assigned.keys()).into_iter().filter_map(named).collect();
         let protocol = self.profile.classic.iter().flat_map(|classic| &classic.protocols).next();
-        let subscription = protocol.map(|protocol| protocol.metadata.clone()).unwrap_or_default();
+        let subscription = protocol.map_or_default(|protocol| protocol.metadata.clone());
         // Encoding fails only for names of more than 32,767 bytes, which no topic has.
         encode_assignment(&subscription, &partitions).unwrap_or_default()
     }

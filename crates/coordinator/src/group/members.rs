@@ -67,7 +67,7 @@ pub struct Member {
 impl Member {
     /// Metadata for `protocol`; empty if the member does not offer it.
     pub fn metadata(&self, protocol: &str) -> Bytes {
-        self.protocols.iter().find(|p| p.name == *protocol).map(|p| p.metadata.clone()).unwrap_or_default()
+        self.protocols.iter().find(|p| p.name == *protocol).map_or_default(|p| p.metadata.clone())
     }
 
     /// Returns the bytes that the member holds in memory.

@@ -54,8 +54,7 @@ impl Group {
             State::CompletingRebalance => self.sync_completing(sync, &mut effects),
             State::Stable => {
                 self.synced_member(&sync.member_id);
-                let assignment =
-                    self.members.get(&sync.member_id).map(|m| m.assignment.clone()).unwrap_or_default();
+                let assignment = self.members.get(&sync.member_id).map_or_default(|m| m.assignment.clone());
                 effects.syncs.push((sync.ticket, Ok(self.synced(assignment))));
                 self.restart_session(&sync.member_id, now);
             }

@@ -188,7 +188,7 @@ impl<S: OffsetStore> Coordinator<S> {
     }
 
     fn operators_offset(&self, topic: &str, offset: i64, metadata: String) -> CommittedOffset {
-        let topic_id = self.store.topic(topic).map(|topic| topic.id).unwrap_or_default();
+        let topic_id = self.store.topic(topic).map_or_default(|topic| topic.id);
         CommittedOffset::new(topic_id, offset, StrBytes::from_string(metadata))
     }
 

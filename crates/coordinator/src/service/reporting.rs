@@ -225,7 +225,7 @@ pub(super) fn reported(entry: &Entry, catalog: &dyn Catalog) -> GroupReport {
 fn classic_group(group: &Group) -> GroupReport {
     GroupReport {
         state: group.state().name().to_owned(),
-        protocol: group.protocol_name().map(ToString::to_string).unwrap_or_default(),
+        protocol: group.protocol_name().map_or_default(ToString::to_string),
         members: group.members().iter().map(member).collect(),
         ..GroupReport::default()
     }

@@ -77,8 +77,8 @@ impl StreamsGroup {
             .with_process_id(profile.process_id.clone())
             .with_user_endpoint(endpoint)
             .with_client_tags(profile.tags.iter().map(|(key, value)| key_value(key, value)).collect())
-            .with_task_offsets(reported.map(|it| self.offsets(&it.offsets)).unwrap_or_default())
-            .with_task_end_offsets(reported.map(|it| self.offsets(&it.end_offsets)).unwrap_or_default())
+            .with_task_offsets(reported.map_or_default(|it| self.offsets(&it.offsets)))
+            .with_task_end_offsets(reported.map_or_default(|it| self.offsets(&it.end_offsets)))
             .with_assignment(self.assignment(&member.assigned.keys()))
             .with_target_assignment(self.assignment(&member.target.iter()))
     }

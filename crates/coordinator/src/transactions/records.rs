@@ -121,7 +121,8 @@ impl Transaction {
         reader.set_compact(true);
         let (producer, timeout_ms) = (read_producer(&mut reader)?, reader.i32("timeout")?);
         let is_open = reader.i8("state")? == State::Ongoing as i8;
-        let partitions = Some(read_partitions(&mut reader)?).filter(|_| is_open).unwrap_or_default();
+        let stored = read_partitions(&mut reader)?;
+        let partitions = if is_open { stored } else { Partitions::default() };
         let (updated_ms, started_ms) = (reader.i64("last update")?, reader.i64("start")?);
 
         let mut own = Reader::new(reader.tagged(Some(OWN_TAG), "tags")?.ok_or(unknown)?);

@@ -167,7 +167,7 @@ fn line(event: &Event, output: Output) -> Result<String, CommandError> {
         }
         Output::Name => Ok(event.id.clone()),
         Output::Table | Output::Wide => {
-            let by = event.by.as_ref().map(|by| format!(" (by {by})")).unwrap_or_default();
+            let by = event.by.as_ref().map_or_default(|by| format!(" (by {by})"));
             Ok(format!("{}  {}  {}{by}", time::moment(event.at_ms), kind_of(event), event.message))
         }
     }

@@ -308,14 +308,12 @@ fn role_and_rights(role: Role, allow: &BTreeSet<Right>) -> String {
 }
 
 fn binding(principal: Option<&str>) -> String {
-    principal.map(|principal| format!(" for {}", visible(principal))).unwrap_or_default()
+    principal.map_or_default(|principal| format!(" for {}", visible(principal)))
 }
 
 fn created(key: &CreatedKey) -> String {
-    let until = key
-        .expires_at_ms
-        .map(|at_ms| format!(", and expires at {} UTC", time::moment(at_ms)))
-        .unwrap_or_default();
+    let until =
+        key.expires_at_ms.map_or_default(|at_ms| format!(", and expires at {} UTC", time::moment(at_ms)));
     format!(
         "Key {} of role {}{} is created{until}. Its secret is shown only once; keep it in a file that only you can read:\n{}\n",
         key.id,

@@ -260,7 +260,7 @@ fn list(found: &TransactionList, topic: Option<&str>, now_ms: i64, width: Option
             format!("{table}{}\n", broken(&omissions, width.unwrap_or(u16::MAX).into()).join("\n"))
         }
         None if found.transactions.is_empty() => {
-            let place = topic.map(|topic| format!(" in topic {topic}")).unwrap_or_default();
+            let place = topic.map_or_default(|topic| format!(" in topic {topic}"));
             format!("No transaction is open{place}.\n")
         }
         None => table,

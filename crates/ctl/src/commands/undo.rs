@@ -124,7 +124,7 @@ fn describe(response: &UndoResult, width: Option<u16>) -> String {
     }
     out += &dependants::render(&response.dependants, width);
     let topic = if let Object::Topic(name) = &response.object { Some(name.as_str()) } else { None };
-    out + &response.effect.as_ref().map(|effect| effect::details(topic, effect, width)).unwrap_or_default()
+    out + &response.effect.as_ref().map_or_default(|effect| effect::details(topic, effect, width))
 }
 
 /// Says how many records retention deletes; `None` if it deletes none.

@@ -86,9 +86,8 @@ fn prompt(
     risk: Risk<'_>,
     guarded: Option<&InUse>,
 ) -> Result<(), CommandError> {
-    let place =
-        guarded.map(|in_use| format!(" in the protected context \"{}\"", in_use.name)).unwrap_or_default();
-    let cluster = target.for_naming().map(|client| cluster_line(client) + "\n").unwrap_or_default();
+    let place = guarded.map_or_default(|in_use| format!(" in the protected context \"{}\"", in_use.name));
+    let cluster = target.for_naming().map_or_default(|client| cluster_line(client) + "\n");
     let statement = format!("{cluster}This will {effect}{place}.");
     let Risk::Final(name) = risk else { return agree(console, &statement) };
     let typed = console.prompt(&format!("{statement}\nType {name} to confirm: "));

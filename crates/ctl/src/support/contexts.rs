@@ -201,7 +201,7 @@ pub fn program(in_use: Option<&InUse>) -> String {
 /// Returns `--context` with its value if the user has given it, and otherwise nothing.
 pub fn flag(in_use: Option<&InUse>) -> CommandLine {
     let named = in_use.filter(|in_use| in_use.named_by_flag);
-    named.map(|in_use| CommandLine::default().option("--context", &in_use.name)).unwrap_or_default()
+    named.map_or_default(|in_use| CommandLine::default().option("--context", &in_use.name))
 }
 
 /// Returns the error for a context that does not exist.

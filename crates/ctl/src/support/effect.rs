@@ -25,7 +25,7 @@ pub(crate) fn aborted_note(aborted: impl IntoIterator<Item = Option<i64>>) -> St
             "A group's isolation level is unknown. With read_uncommitted, it also has {aborted} unread.\n"
         )
     };
-    aborted.into_iter().flatten().reduce(i64::saturating_add).map(note).unwrap_or_default()
+    aborted.into_iter().flatten().reduce(i64::saturating_add).map_or_default(note)
 }
 
 /// Renders the response to a change of a topic, with everything that a dry run reports.

@@ -37,7 +37,7 @@ pub fn assumption(text: &str, ms: i64) -> Option<String> {
 
 /// Returns the end of a phrase, such as ` before 2026-11-28 08:00:01 UTC`; empty if there is no time.
 pub fn phrase(preposition: &str, ms: Option<i64>) -> String {
-    ms.map(|ms| format!(" {preposition} {} UTC", moment(ms))).unwrap_or_default()
+    ms.map_or_default(|ms| format!(" {preposition} {} UTC", moment(ms)))
 }
 
 #[cfg(test)]

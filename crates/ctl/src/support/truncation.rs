@@ -27,7 +27,7 @@ pub fn older_entries(
         // A response that does not say whether it is complete must not pass for a complete one.
         return truncation.truncated.is_none().then(|| "Older entries may be omitted.".to_owned());
     };
-    let since = period.since_ms.map(|ms| format!("--since {} ", exact(ms))).unwrap_or_default();
+    let since = period.since_ms.map_or_default(|ms| format!("--since {} ", exact(ms)));
     let raise = if shown == limit && limit < MAX_LIMIT { "raise --limit, or " } else { "" };
     Some(format!("Older entries are omitted. To see them, {raise}use {since}--until {until}"))
 }

@@ -101,7 +101,7 @@ impl LastUses {
     /// Renders the warning for all objects. Empty if the records are complete.
     pub(crate) fn caveat(&self, width: Option<u16>) -> String {
         let names: Vec<_> = self.report.objects.keys().map(String::as_str).collect();
-        self.warning(&names).map(|warning| format!("\n{}", wrapped(&warning, width))).unwrap_or_default()
+        self.warning(&names).map_or_default(|warning| format!("\n{}", wrapped(&warning, width)))
     }
 
     /// Renders the clients of a user or key, and the [caveat](Self::caveat).

@@ -21,7 +21,7 @@ pub(super) fn handle<B: Backend>(call: &Call<B>, request: DescribeAclsRequest) -
         return call.respond(&response);
     }
     // A filter with an unknown code selects nothing, which is not an error.
-    let selected = filter(request).map(|filter| call.node().acls(&filter)).unwrap_or_default();
+    let selected = filter(request).map_or_default(|filter| call.node().acls(&filter));
     let mut resources: BTreeMap<Pattern, Vec<AclDescription>> = BTreeMap::new();
     for Binding { resource, principal, host, operation, permission } in selected {
         let description = AclDescription::default()

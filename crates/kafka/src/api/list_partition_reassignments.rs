@@ -30,7 +30,7 @@ pub(super) fn handle<B: Backend>(call: &Call<B>, request: ListPartitionReassignm
 }
 
 fn respond_topic(reassignments: &[Reassignment]) -> OngoingTopicReassignment {
-    let name = reassignments.first().map(|first| TopicName(text(&*first.topic))).unwrap_or_default();
+    let name = reassignments.first().map_or_default(|first| TopicName(text(&*first.topic)));
     OngoingTopicReassignment::default()
         .with_name(name)
         .with_partitions(reassignments.iter().map(respond_partition).collect())

@@ -48,7 +48,7 @@ pub(super) fn describe<B: Backend>(call: &Call<B>, request: DescribeLogDirsReque
 }
 
 fn respond_topic(replicas: &[HeldReplica]) -> DescribeLogDirsTopic {
-    let name = replicas.first().map(|first| TopicName(text(&*first.topic))).unwrap_or_default();
+    let name = replicas.first().map_or_default(|first| TopicName(text(&*first.topic)));
     let partition = |replica: &HeldReplica| {
         DescribeLogDirsPartition::default()
             .with_partition_index(replica.partition)

@@ -83,13 +83,13 @@ pub(super) fn start<B: Backend>(
                 find(&*session.node, rights, envelope.version, &name, topic_id)
                     .and_then(|topic| rejection.clone().map_or(Ok(topic), Err))
             };
-            let write = topic.as_ref().map(|topic| noting.begin_write(topic.id)).unwrap_or_default();
+            let write = topic.as_ref().map_or_default(|topic| noting.begin_write(topic.id));
             if let Ok(topic) = &topic {
                 let bytes = partition_data.iter().filter_map(|it| it.records.as_ref()).map(Bytes::len).sum();
                 session.stats.count_records(topic.id, RecordApi::Produce, bytes);
             }
             let check = |PartitionProduceData { index, records, .. }| {
-                let size = records.as_deref().map(BatchSize::of).unwrap_or_default();
+                let size = records.as_deref().map_or_default(BatchSize::of);
                 let batch = topic.clone().and_then(|topic| {
                     Ok(ProduceBatch {
                         topic,

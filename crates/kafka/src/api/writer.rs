@@ -127,7 +127,7 @@ impl Writer {
 
     /// Writes an error code and its message.
     pub(super) fn error(&mut self, failure: Option<&Failure>) {
-        let (code, message) = failure.cloned().map(super::failed).unwrap_or_default();
+        let (code, message) = failure.cloned().map_or_default(super::failed);
         self.collector.code(code, "", message.as_deref());
         self.current.put_i16(code);
         self.string(message.as_deref());

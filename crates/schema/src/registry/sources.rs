@@ -295,7 +295,7 @@ impl Response {
         for one in remaining.iter_mut().filter(|one| split_context(&one.subject).0.is_empty()) {
             one.subject.insert_str(0, context);
         }
-        let (name, origin) = reference.as_ref().map(|it| (it.name.clone(), it.origin())).unwrap_or_default();
+        let (name, origin) = reference.as_ref().map_or_default(|it| (it.name.clone(), it.origin()));
         let source = Source { name, origin, text: self.schema, references: Vec::new() };
         Pending { source, reference, remaining: remaining.into_iter() }
     }

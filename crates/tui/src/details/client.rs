@@ -102,7 +102,7 @@ fn traffic(client: &ClientVitals) -> Vec<String> {
         let [total, quota, queue, flush, wait] =
             [latency.total_ms, latency.quota_ms, latency.queue_ms, latency.flush_ms, latency.follower_ms]
                 .map(milliseconds);
-        let follower = latency.follower.map(|id| format!(" (node {id})")).unwrap_or_default();
+        let follower = latency.follower.map_or_default(|id| format!(" (node {id})"));
         lines.push(format!(
             "Produce latency {total}: quota {quota}, queue {queue}, flush {flush}, follower {wait}{follower}"
         ));

@@ -124,7 +124,7 @@ fn condition(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -
             return problems.into_iter().map(|text| said("!", WARNING, text)).collect();
         }
     }
-    let mut explained = detail.map(|detail| explain_stuck(detail, look.data.now_ms)).unwrap_or_default();
+    let mut explained = detail.map_or_default(|detail| explain_stuck(detail, look.data.now_ms));
     explained.extend(detail.and_then(|detail| detail.diagnoses.first()).map(|first| first.cause.clone()));
     let is_diagnosed = detail.is_some_and(|detail| !detail.diagnoses.is_empty());
     let progress = Progress::of(look.data, group);
@@ -192,7 +192,7 @@ fn lag(look: Look<'_>, group: &GroupSummary, buffer: &mut Buffer, area: Rect) {
     let data = look.data;
     let series = data.past.numbers.group(&group.group);
     let window = charts::recent(data, series);
-    let values = |parts| series.map(|series| series.window(window, parts)).unwrap_or_default();
+    let values = |parts| series.map_or_default(|series| series.window(window, parts));
     let frame =
         Frame { title: "lag (records)", window, mark: charts::mark(data), at_least: 10.0, unit: Unit::Plain };
     let now = group.lag.map(|lag| lag as f64);

@@ -83,8 +83,8 @@ fn replicas(data: Data<'_>, view: &PartitionView, buffer: &mut Buffer, area: Rec
         view.isr.len(),
         view.replicas.len(),
         view.min_isr,
-        view.uncompacted_bytes.map(but).unwrap_or_default(),
-        view.scrubbed_at_ms.map(ago).unwrap_or_default()
+        view.uncompacted_bytes.map_or_default(but),
+        view.scrubbed_at_ms.map_or_default(ago)
     );
     rule(buffer, area, &visible(&title(view)), &note, false);
     let mut ids = by_role(view);

@@ -162,7 +162,7 @@ fn commit(look: Look<'_>, group: &RaftView, buffer: &mut Buffer, area: Rect) {
     let series = data.past.numbers.node(group.leader, Measure::CommitP99);
     let window = charts::recent(data, series);
     let values = |parts| {
-        let values = series.map(|series| series.window(window, parts)).unwrap_or_default();
+        let values = series.map_or_default(|series| series.window(window, parts));
         values.into_iter().map(|value| value.map(|us| us / 1000.0)).collect()
     };
     let title = format!("commit latency on node {}, ms", group.leader);

@@ -72,7 +72,7 @@ pub fn shorten_cells(cells: &mut [Line<'_>], width: u16) {
         if cell.width() <= width.into() {
             continue;
         }
-        let style = cell.spans.pop().map(|text| text.style).unwrap_or_default();
+        let style = cell.spans.pop().map_or_default(|text| text.style);
         let text = label.strip_prefix(&cell.to_string()).unwrap_or_else(|| {
             cell.spans.clear();
             &label

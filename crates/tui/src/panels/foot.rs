@@ -203,8 +203,8 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
             View::Partitions | View::Events | View::Operations | View::Clients | View::Users
         );
         let opens = if details_fit(state) { leads_on } else { !state.is_open || leads_on };
-        keys.extend(Some(("Enter", "open")).filter(|_| opens));
-        keys.extend(Some(("Esc", "back")).filter(|_| state.is_inside() || state.is_open));
+        keys.extend(opens.then_some(("Enter", "open")));
+        keys.extend((state.is_inside() || state.is_open).then_some(("Esc", "back")));
         keys.push(("s", "sort"));
     }
     keys.extend([("y", "copy"), ("/", "find"), ("!", "faults only"), (", .", "time")]);

@@ -41,7 +41,7 @@ impl Entry {
         Self {
             mark: item.mark(),
             sentence: broken(&sentence, max_width),
-            command: command.map(|command| broken(&command, max_width.saturating_sub(2))).unwrap_or_default(),
+            command: command.map_or_default(|command| broken(&command, max_width.saturating_sub(2))),
             is_beside,
         }
     }

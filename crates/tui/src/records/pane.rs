@@ -95,7 +95,7 @@ impl Pane {
     /// Computes the rows for a width.
     pub(crate) fn lay_out(&mut self, columns: usize) {
         let record = self.found.as_ref().and_then(|found| found.record.as_ref());
-        self.rows = record.map(|record| record.rows(columns, self.as_hex)).unwrap_or_default();
+        self.rows = record.map_or_default(|record| record.rows(columns, self.as_hex));
     }
 
     pub(crate) fn toggle_hex(&mut self, columns: usize) {

@@ -28,7 +28,7 @@ impl State {
             Mode::Rows if self.record.is_some() => return self.record_key(key),
             Mode::Rows => {
                 let cmd = cmd::of(key, self.begun.take() == Some('g'));
-                self.begun = Some('g').filter(|_| key == Key::Char('g') && cmd.is_none());
+                self.begun = (key == Key::Char('g') && cmd.is_none()).then_some('g');
                 return cmd.map_or_else(Vec::new, |cmd| self.command(cmd));
             }
             Mode::Help(scrolled) => match key {

@@ -76,7 +76,7 @@ impl UserList {
         ];
         list.note_failures(&failures);
         list.listed = Listed { passwords: users.is_ok(), acls: false, quotas: quotas.is_ok() };
-        for view in users.map(|it| it.users).unwrap_or_default() {
+        for view in users.map_or_default(|it| it.users) {
             let user = entry(&mut all, format!("User:{}", view.name));
             user.password = Some(view);
         }
@@ -99,7 +99,7 @@ impl UserList {
                 entry(&mut all, acl.principal.clone()).acls.push(acl);
             }
         }
-        for quota in quotas.map(|it| it.quotas).unwrap_or_default() {
+        for quota in quotas.map_or_default(|it| it.quotas) {
             match quota.entity.get("user") {
                 Some(Some(name)) => entry(&mut all, format!("User:{name}")).quotas.push(quota),
                 _ if quota.entity.contains_key("ip") => {}

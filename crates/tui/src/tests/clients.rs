@@ -23,7 +23,7 @@ fn clients_are_polled_only_while_they_are_shown() {
     for (key, question) in [("1", None), ("9", Some(Question::Clients)), ("4", Some(topic)), ("9 ", None)] {
         types(&mut state, key);
         let sent: Vec<_> = (1..=10).flat_map(|second| state.on(Event::Tick(now + second * 1000))).collect();
-        assert_eq!(sent, question.map(|it| vec![Action::Query(it); 2]).unwrap_or_default(), "{key}");
+        assert_eq!(sent, question.map_or_default(|it| vec![Action::Query(it); 2]), "{key}");
         now += 10_000;
     }
 }

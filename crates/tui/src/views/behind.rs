@@ -138,7 +138,7 @@ impl Rows for Behind {
                     Who::Node(node, _) => data.past.numbers.node(node, Measure::Behind),
                     Who::Group(group, _) => data.past.numbers.group(&data.groups()[group].group),
                 };
-                let values = series.map(|series| series.window(window, CURVE)).unwrap_or_default();
+                let values = series.map_or_default(|series| series.window(window, CURVE));
                 super::styled(own_spark(&values), ACCENT)
             }
             (_, Some(Who::Node(node, _))) => node_pace(data, node).status(),

@@ -91,7 +91,7 @@ impl Rows for Clients {
     fn order(&self, data: Data<'_>, index: usize, column: usize) -> Order {
         let client = &data.clients[index];
         match column {
-            1 => Order::Text(client.diagnoses.first().map(|first| first.code.clone()).unwrap_or_default()),
+            1 => Order::Text(client.diagnoses.first().map_or_default(|first| first.code.clone())),
             2 => Order::count(Some(client.error_count)),
             3 => Order::Number(client.produced_bytes_per_sec),
             4 => Order::Number(client.fetched_bytes_per_sec),

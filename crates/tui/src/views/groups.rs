@@ -104,7 +104,7 @@ impl Rows for Groups {
             5 => {
                 let series = data.past.numbers.group(&group.group);
                 let window = (data.now_ms - 300_000, data.now_ms);
-                styled(own_spark(&series.map(|series| series.window(window, 7)).unwrap_or_default()), ACCENT)
+                styled(own_spark(&series.map_or_default(|series| series.window(window, 7))), ACCENT)
             }
             6 => known(slope(data, group).map(f64::round).map(|slope| {
                 let sign = if slope > 0.0 {

@@ -96,8 +96,7 @@ fn disk_line(node: &NodeView, columns: usize) -> Line<'static> {
 fn cpu_line(data: Data<'_>, node: &NodeView, columns: usize) -> Line<'static> {
     let Some(percent) = node.cpu_percent else { return known::<u8>(None) };
     let series = data.past.numbers.node(node.node_id, Measure::Cpu);
-    let shares =
-        series.map(|series| series.window((data.now_ms - 300_000, data.now_ms), columns)).unwrap_or_default();
+    let shares = series.map_or_default(|series| series.window((data.now_ms - 300_000, data.now_ms), columns));
     let now = format!(" {:>3.0} %", percent / cores(node.cores));
     vec![Span::styled(spark(&shares, 100.0), ACCENT), Span::raw(now)].into()
 }

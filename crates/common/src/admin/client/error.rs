@@ -142,7 +142,7 @@ fn list(attempts: &[Attempt]) -> String {
 }
 
 fn retried(error: Option<&AdminError>) -> String {
-    error.map(|error| format!(", and then {error}")).unwrap_or_default()
+    error.map_or_default(|error| format!(", and then {error}"))
 }
 
 impl AdminError {

@@ -115,7 +115,7 @@ impl AdminClient {
 
     /// Names the cluster for a user: by its context, if any, and by the node that the next request goes to.
     pub fn cluster(&self) -> String {
-        let url = self.in_order().next().map(|(_, url)| url.to_string()).unwrap_or_default();
+        let url = self.in_order().next().map_or_default(|(_, url)| url.to_string());
         match &self.context {
             Some(name) => format!("context \"{}\" at {url}", chronik_util::screen::visible(name)),
             None => url,

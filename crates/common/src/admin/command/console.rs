@@ -70,7 +70,7 @@ impl Terminal {
     }
 
     pub(super) fn suggestions(&self) -> Suggestions {
-        self.addressing.get().map(|it| it.suggestions.clone()).unwrap_or_default()
+        self.addressing.get().map_or_default(|it| it.suggestions.clone())
     }
 
     pub(super) fn addressed_report(&self, text: String) -> String {

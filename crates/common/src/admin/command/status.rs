@@ -38,7 +38,7 @@ impl StatusArgs {
             let worst = client
                 .fetch(&LIST_PARTITIONS, [], &worst.map(|(name, value)| (name, value.to_owned())))
                 .await;
-            worst.map(|worst| worst.partitions).unwrap_or_default()
+            worst.map_or_default(|worst| worst.partitions)
         } else {
             Vec::new()
         };

@@ -66,7 +66,7 @@ const LIST: [Column; 6] = [
 pub fn render_operations(list: &Operations, now_ms: i64, width: Option<u16>) -> String {
     let row = |view: &OperationView| {
         vec![
-            view.operation_id.map(|id| id.to_string()).unwrap_or_default(),
+            view.operation_id.map_or_default(|id| id.to_string()),
             title(view),
             state(view),
             if is_known(view) {
@@ -87,7 +87,7 @@ pub(super) fn title(view: &OperationView) -> String {
         (OperationKind::Rebalance, _) => "rebalance".into(),
         (OperationKind::MoveReplicas, _) => "move replicas".into(),
         (OperationKind::RemoveNode, node) => {
-            let node = node.map(|id| format!(" {id}")).unwrap_or_default();
+            let node = node.map_or_default(|id| format!(" {id}"));
             let how = if view.force == Some(true) { " by force" } else { "" };
             format!("remove node{node}{how}")
         }

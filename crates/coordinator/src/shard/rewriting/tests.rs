@@ -180,7 +180,7 @@ impl Logged {
     }
 
     fn come_or_go(&mut self, group: &StrBytes) {
-        let members = self.shard.group(group).map(|entry| entry.group.members().ids()).unwrap_or_default();
+        let members = self.shard.group(group).map_or_default(|entry| entry.group.members().ids());
         if !members.is_empty() {
             let leaving = members.into_iter().map(|member_id| Leave { member_id, instance_id: None });
             let _ = self.shard.leave(group, &leaving.collect::<Vec<_>>());

@@ -264,7 +264,7 @@ fn planned(
         if acls.acls.is_empty() {
             return "No matching entries.\n".to_owned();
         }
-        let verdict = dependants.map(|it| dependants::render_verdict(it, width)).unwrap_or_default();
+        let verdict = dependants.map_or_default(|it| dependants::render_verdict(it, width));
         format!("{done}:\n{}{verdict}", table(&acls.acls, None, width))
     };
     call.report(kind, &WithDependants { result: acls, dependants }, describe, || names(&acls.acls))

@@ -8,7 +8,7 @@ const TOKEN_KEYS: [&str; 2] = ["delegation.token.secret.key", "delegation.token.
 /// Returns all listeners except the controllers'. `configured` has the settings that do not have their default:
 /// the value of a secret is not reported.
 pub fn listeners(broker: &Settings, configured: &Settings) -> Vec<Listener> {
-    let setting = |name: &str| broker.get(name).map(String::as_str).unwrap_or_default();
+    let setting = |name: &str| broker.get(name).map_or_default(String::as_str);
     let controllers: Vec<_> = setting("controller.listener.names").split(',').map(str::trim).collect();
     let has_token_key = TOKEN_KEYS.iter().any(|key| configured.contains_key(*key));
     let listener = |name: &str| {

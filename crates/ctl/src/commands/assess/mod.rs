@@ -114,7 +114,7 @@ impl AssessArgs {
                 CommandError::Usage(format!("cannot read --request-log {}: {error}", path.display()))
             })?;
         }
-        Ok(Some(requests).filter(|_| !self.request_log.is_empty()))
+        Ok((!self.request_log.is_empty()).then_some(requests))
     }
 }
 

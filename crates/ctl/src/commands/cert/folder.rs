@@ -373,7 +373,7 @@ fn read(path: &Path) -> Result<String, CommandError> {
 
 fn hosts_in(certificate: &Path) -> Result<Vec<String>, CommandError> {
     let own = pem::certificates(certificate).map_err(|error| CommandError::Usage(error.to_string()))?;
-    Ok(own.first().map(hosts).unwrap_or_default())
+    Ok(own.first().map_or_default(hosts))
 }
 
 /// How a file is written.

@@ -234,8 +234,8 @@ impl DeleteArgs {
         call.pass(&self.change, &effect, Risk::Destructive)?;
         let dry_run = self.change.dry_run;
         let request = DeleteGroupRequest { dry_run, reason: self.change.reason };
-        let message =
-            Some(client.send(&DELETE_GROUP, [group], &request).await?.message).filter(|_| client.is_bound());
+        let deleted = client.send(&DELETE_GROUP, [group], &request).await?;
+        let message = client.is_bound().then_some(deleted.message);
         let verb = if dry_run { "could be" } else { "is" };
         let mut text = String::new();
         match message.as_ref().and_then(|it| it.split_at_checked(1)) {

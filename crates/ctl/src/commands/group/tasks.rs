@@ -45,7 +45,7 @@ pub(super) fn tables(group: &GroupInfo, streams: &StreamsDetail, width: Option<u
         group.members_detail.iter().map(|member| (&member.member_id, member)).collect();
     let member = |it: &MemberTasks| {
         let (client, host) =
-            clients.get(&it.member_id).map(|it| (it.client_id.clone(), it.host.clone())).unwrap_or_default();
+            clients.get(&it.member_id).map_or_default(|it| (it.client_id.clone(), it.host.clone()));
         vec![
             client,
             host,

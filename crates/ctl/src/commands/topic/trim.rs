@@ -95,7 +95,7 @@ fn describe(response: &TrimTopicAnswer, width: Option<u16>) -> String {
     }
     let mut out = render(&TABLE, rows, width);
     let size = effect.as_ref().filter(|effect| effect.unknown_partitions.is_empty());
-    let size = size.map(|effect| format!(" ({})", bytes(effect.bytes))).unwrap_or_default();
+    let size = size.map_or_default(|effect| format!(" ({})", bytes(effect.bytes)));
     let verb = if *dry_run { "Would delete" } else { "Deleted" };
     paragraph(&mut out, format_args!("{verb} {}{size}.", count(records.unsigned_abs(), "record")));
     for one in partitions {
@@ -114,7 +114,7 @@ fn describe(response: &TrimTopicAnswer, width: Option<u16>) -> String {
             format_args!("They can be undeleted for a while; earlier deletions become permanent."),
         );
     }
-    out + &effect.as_ref().map(|effect| effect::details(Some(topic), effect, width)).unwrap_or_default()
+    out + &effect.as_ref().map_or_default(|effect| effect::details(Some(topic), effect, width))
 }
 
 #[cfg(test)]

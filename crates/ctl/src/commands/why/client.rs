@@ -102,7 +102,7 @@ fn client_ids(application: &Application) -> Option<(&'static str, String)> {
 }
 
 fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
-    let software = it.software.as_ref().map(|software| format!(", with {software}")).unwrap_or_default();
+    let software = it.software.as_ref().map_or_default(|software| format!(", with {software}"));
     let nodes = if it.nodes.len() == 1 { "node" } else { "nodes" };
     let connections = count(it.new_connections, "new connection");
     let hosts = if it.hosts.is_empty() { "an unknown address".to_owned() } else { it.hosts.join(", ") };
@@ -117,7 +117,7 @@ fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
     if let Some(ProduceLatency { total_ms, quota_ms, queue_ms, flush_ms, follower_ms, follower }) = it.latency
     {
         let follower =
-            follower.map(|id| format!(", follower {follower_ms:.1} (mostly node {id})")).unwrap_or_default();
+            follower.map_or_default(|id| format!(", follower {follower_ms:.1} (mostly node {id})"));
         signs.push((
             "Latency",
             format!(

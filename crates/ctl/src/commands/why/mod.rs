@@ -102,7 +102,7 @@ impl WhyArgs {
         let Explanation { timeline, group, consumers, load } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
-            let reported = consumers.as_ref().map(|it| render_consumers(it, width)).unwrap_or_default();
+            let reported = consumers.as_ref().map_or_default(|it| render_consumers(it, width));
             let command = |words: &str| call.command(words);
             let state = group.as_ref().map(|group| {
                 let advice = vitals::advice(&group.diagnoses, &group.observations, &command, width);
@@ -121,7 +121,7 @@ impl WhyArgs {
                 _ => render_timeline(timeline, width),
             };
             let next = group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call)));
-            let load = load.as_ref().map(|load| load.render(width)).unwrap_or_default();
+            let load = load.as_ref().map_or_default(|load| load.render(width));
             state.unwrap_or_default() + &load + &history + &next.unwrap_or_default()
         };
         let report = call.report("Timeline", &explanation, table, names)?;

@@ -230,8 +230,7 @@ impl Printer {
             }
             match decoded {
                 Some(Part::Decoded(found)) => {
-                    let warning =
-                        found.warning.as_ref().map(|text| format!("; warning: {text}")).unwrap_or_default();
+                    let warning = found.warning.as_ref().map_or_default(|text| format!("; warning: {text}"));
                     out.extend(format!(" {DECODED}{}{warning})", found.schema_label()).as_bytes());
                 }
                 Some(Part::Undecoded(failure)) => {

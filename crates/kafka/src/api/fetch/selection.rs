@@ -221,7 +221,7 @@ impl Selection {
     /// Returns a watch point for each partition, in their order.
     pub(super) fn watch_points(&self, read_committed: bool) -> Vec<WatchPoint> {
         let point = |partition: &Partition| WatchPoint {
-            topic_id: self.topics[partition.topic].found.as_ref().map(|found| found.id).unwrap_or_default(),
+            topic_id: self.topics[partition.topic].found.as_ref().map_or_default(|found| found.id),
             partition: partition.read.partition,
             seen: partition.readable(read_committed),
         };

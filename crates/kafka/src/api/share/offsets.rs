@@ -90,7 +90,7 @@ async fn try_alter(
         };
         let partitions = named.partitions.iter().map(|partition| {
             let (code, message) =
-                add(partition.partition_index, partition.start_offset).err().map(failed).unwrap_or_default();
+                add(partition.partition_index, partition.start_offset).err().map_or_default(failed);
             AlteredPartition::default()
                 .with_partition_index(partition.partition_index)
                 .with_error_code(code)
@@ -98,9 +98,7 @@ async fn try_alter(
         });
         let altered = AlteredTopic::default().with_partitions(partitions.collect());
         topics.push(
-            altered
-                .with_topic_name(named.topic_name)
-                .with_topic_id(topic.map(|topic| topic.id).unwrap_or_default()),
+            altered.with_topic_name(named.topic_name).with_topic_id(topic.map_or_default(|topic| topic.id)),
         );
     }
     node.alter_share_offsets(by, request.group_id.to_string(), offsets.into_iter().collect()).await?;

@@ -145,7 +145,7 @@ impl Description {
     fn write(&self, frame: &mut Writer) {
         frame.array(self.topics.len());
         for topic in &self.topics {
-            let id = topic.info.as_ref().map(|info| info.id).unwrap_or_default();
+            let id = topic.info.as_ref().map_or_default(|info| info.id);
             frame.string(Some(&topic.name));
             frame.current.put_slice(id.as_bytes());
             frame.array(topic.partitions.len());

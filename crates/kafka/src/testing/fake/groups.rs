@@ -63,7 +63,7 @@ impl FakeRequest for JoinGroupRequest {
     const NAME: &str = "join";
 
     fn respond(self, _: i16) -> JoinGroupResponse {
-        let protocol = self.protocols.first().map(|protocol| protocol.name.clone()).unwrap_or_default();
+        let protocol = self.protocols.first().map_or_default(|protocol| protocol.name.clone());
         JoinGroupResponse::default()
             .with_generation_id(1)
             .with_protocol_name(Some(protocol))

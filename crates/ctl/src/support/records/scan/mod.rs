@@ -161,10 +161,10 @@ impl<'a> Scan<'a> {
         if let Some(filter) = self.filter.as_mut().filter(|_| first.has_extended_reads) {
             self.fields.add_conditions_to(filter);
         }
-        self.likely = likely.map(|likely| likely(self.partition_count)).unwrap_or_default();
+        self.likely = likely.map_or_default(|likely| likely(self.partition_count));
         self.select();
         // The first response suffices unless a time has to be looked up.
-        let mut known = Some(first).filter(|_| self.range.since().is_none());
+        let mut known = self.range.since().is_none().then_some(first);
         loop {
             self.resolve(known.take()).await?;
             let has_read = self.read_to_ends().await?;
