@@ -171,6 +171,17 @@ def test_tombstones_follow_an_earlier_producer_and_stop_if_a_few_keys_are_unexpl
     assert b"may miss its key" in delete(cluster, topic, "--partitioner", "murmur2").stderr
 
 
+def test_tombstones_reach_the_keys_of_a_producer_that_wrote_only_in_the_middle_of_the_log(cluster, topic):
+    create(cluster, topic, 4, COMPACT)
+    write(cluster, topic, "murmur2_random", [f"old-{number}" for number in range(1000)])
+    write(cluster, topic, "consistent_random")
+    write(cluster, topic, "murmur2_random", [f"new-{number}" for number in range(1000)])
+    # The first portion of the input has no tombstone.
+    values = "".join(f"newer-{number}:v\n" for number in range(2000)).encode()
+    run(cluster, "produce", topic, "-K", ":", "-Z", stdin=values + TOMBSTONES)
+    assert {value for (key, _), value in places(cluster, topic).items() if key in KEYS} == {None}
+
+
 def test_nothing_is_written_if_the_partition_of_a_key_is_uncertain(cluster, topic):
     mixed, custom = f"{topic}-mixed", f"{topic}-custom"
     for name in (mixed, custom):

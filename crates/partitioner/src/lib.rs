@@ -1,11 +1,14 @@
 //! The partitioners of Kafka's clients. Pure.
 //!
 //! A [`Partitioner`] maps a key to a partition. A [`Sample`] of a topic's records shows which one its producers use.
+//! [`Strays`] explains the keys that this one has not placed.
 
 mod hashes;
 mod recognition;
+mod strays;
 
 pub use recognition::{EarlierCount, Evidence, Partitioning, Sample};
+pub use strays::Strays;
 
 use std::collections::BTreeSet;
 

@@ -13,17 +13,17 @@ use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 use utoipa::ToSchema;
 
-use crate::{Partitioner, modulo};
+use crate::{Partitioner, Strays, modulo};
 
 /// A partitioner may miss one key in this many, such as a record that was written to a partition by hand.
 const KEYS_PER_STRAY: usize = 50;
 /// The most partition counts that explain one sample.
 const MAX_COUNTS: usize = 5;
 /// The fewest keys that show an earlier count, if they are so few that they could be strays.
-const MIN_KEYS_OF_COUNT: usize = 4;
+pub(crate) const MIN_KEYS_OF_COUNT: usize = 4;
 /// Earlier counts, or a rare partitioner, explain a sample only if they would fit it by chance with at most this
 /// probability.
-const MAX_CHANCE: f64 = 0.01;
+pub(crate) const MAX_CHANCE: f64 = 0.01;
 /// The number of keys from which one candidate is no coincidence, even with two partitions.
 const CONCLUSIVE_KEYS: usize = 16;
 
@@ -60,6 +60,9 @@ pub struct Partitioning {
     /// Whether some keys are in partitions that none of the above explains.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_strays: bool,
+    /// Whether all keys were to be examined, but some records could not be read in time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_incomplete: bool,
 }
 
 /// A smaller partition count with which a partitioner has placed some of a topic's keys.
@@ -105,19 +108,19 @@ impl Partitioning {
 
 /// A key in a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Placed {
+pub(crate) struct Placed {
     partition: i32,
     /// By partitioner; `None` if it chooses at random.
     hashes: [Option<u32>; Partitioner::VARIANTS.len()],
 }
 
 impl Placed {
-    fn new(key: &[u8], partition: i32) -> Self {
+    pub(crate) fn new(key: &[u8], partition: i32) -> Self {
         let hash = |partitioner: Partitioner| (!partitioner.is_random(key)).then(|| partitioner.hash(key));
         Self { partition, hashes: std::array::from_fn(|index| hash(Partitioner::VARIANTS[index])) }
     }
 
-    fn fits(&self, partitioner: Partitioner, count: i32) -> bool {
+    pub(crate) fn fits(&self, partitioner: Partitioner, count: i32) -> bool {
         self.hashes[partitioner as usize].is_none_or(|hash| modulo(hash, count) == self.partition)
     }
 }
@@ -157,7 +160,7 @@ impl Sample {
         values.filter(Partitioning::is_conclusive).unwrap_or_else(|| self.explain(count))
     }
 
-    fn of(keys: BTreeSet<Placed>) -> Self {
+    pub(crate) fn of(keys: BTreeSet<Placed>) -> Self {
         Self { keys, with_values: BTreeSet::new() }
     }
 
@@ -204,23 +207,12 @@ impl Sample {
             earlier_counts: earlier_counts.collect(),
             ..Partitioning::default()
         };
-        self.explain_strays(found, count)
+        Strays::among(&self.keys, found, count).explain()
     }
 
-    /// Looks for a partitioner that has placed all keys that the candidates do not explain.
-    fn explain_strays(&self, found: Partitioning, count: i32) -> Partitioning {
-        let is_explained = |key: &Placed| {
-            found.candidates.iter().any(|it| key.fits(*it, count))
-                || found.growth().any(|earlier| key.fits(earlier.partitioner, earlier.partition_count))
-        };
-        let strays = Self::of(self.keys.iter().copied().filter(|key| !is_explained(key)).collect());
-        let is_significant =
-            strays.size() >= MIN_KEYS_OF_COUNT && strays.chance(&[count], count) <= MAX_CHANCE;
-        let minority = match all_that(|it| strays.keys.iter().all(|key| key.fits(it, count)))[..] {
-            [only] if is_significant => Some(only),
-            _ => None,
-        };
-        Partitioning { minority, has_strays: minority.is_none() && strays.size() > 0, ..found }
+    /// Begins to examine the keys beyond the sample, which has the partitioning `found`.
+    pub fn strays(&self, found: Partitioning, count: i32) -> Strays {
+        Strays::among(&self.with_values, found, count)
     }
 
     fn are_strays(&self, keys: usize) -> bool {
@@ -254,7 +246,7 @@ impl Sample {
     }
 
     /// Estimates the probability that an unrelated hash fits the sample with as many counts as these.
-    fn chance(&self, counts: &[i32], count: i32) -> f64 {
+    pub(crate) fn chance(&self, counts: &[i32], count: i32) -> f64 {
         let of_key = |key: &Placed| {
             let possible = counts.iter().filter(|count| **count > key.partition);
             1.0 - possible.map(|count| 1.0 - 1.0 / f64::from(*count)).product::<f64>()

@@ -262,6 +262,9 @@ pub struct ProducerInfo {
 pub struct PartitioningRequest {
     /// The request fails with `topic_replaced` unless the topic has this id.
     pub topic_id: Option<String>,
+    /// Also examine the keys beyond the sample, for up to 15 s. `minority` and `has_strays` then cover the whole topic.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub all_keys: bool,
 }
 
 /// `POST /admin/v1/topics/{topic}/records/write`. The records become one batch: all are written, or none.

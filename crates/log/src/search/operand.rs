@@ -129,6 +129,9 @@ impl Operand {
                 return Err(NOT_A_TIME);
             }
             (FieldValue::String(text), _) => self.text == *text,
+            (FieldValue::Number(_), Kind::Text) if is_formatted_number(&self.text) => {
+                return Err("the field is a number; write one like 1000 or -99.9");
+            }
             (FieldValue::Number(_) | FieldValue::Object, _) => false,
         })
     }
@@ -205,6 +208,11 @@ impl Number {
         let magnitude = (self.exponent, &self.digits).cmp(&(other.exponent, &other.digits));
         self.sign.cmp(&other.sign).then(if self.sign < 0 { magnitude.reverse() } else { magnitude })
     }
+}
+
+/// Whether a text is a number with a plus sign or with commas, as in `+5`, `1,000` or `99,90`.
+fn is_formatted_number(text: &str) -> bool {
+    Number::parse(&text.strip_prefix('+').unwrap_or(text).replace(',', "")).is_some()
 }
 
 fn seconds(text: &str) -> Option<Number> {

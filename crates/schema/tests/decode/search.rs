@@ -118,7 +118,7 @@ async fn json_is_compared_by_type() {
         ("yes", "lines.count>5 lines[*].count!=1 lines[2].count>=7 lines.0.count<2&city=Oslo"),
         ("no", "lines[0].count>5 lines[9].count>0 city>1&n=0"),
         ("not a number", "lines.count>7 city>1 city>1&n=-5"),
-        ("is a number", "n>abc n>2024-02-29"),
+        ("is a number", "n>abc n>2024-02-29 n=1,000 n!=+5 price=0,1"),
         ("not a time", "city>2024-02-29"),
         ("is a time", "at>1h at<1h at>01.03.2024 at>=2024-02 at>yesterday at>1700000000"),
         ("yes", r"at>\2024-02 at!=never"),

@@ -1,4 +1,4 @@
-//! Finds out how a topic's producers place keys, from a sample of its records.
+//! Finds out how a topic's producers place keys, from a sample of its records. For tombstones, it then examines all keys.
 //!
 //! The node does this, and not the client, so that a caller who may write but not read places keys correctly too.
 //!
@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{
     IsolationLevel, Partitioning, PartitioningRequest, ReadRecordsRequest, RecordOffsetsRequest, RecordPage,
+    RecordView, SkippedOffsets,
 };
 use chronik_metadata::incoming;
 use chronik_partitioner::{Evidence, Sample};
@@ -44,7 +45,7 @@ impl RecordAccess {
     pub async fn partitioning(
         self: Arc<Self>,
         name: &str,
-        PartitioningRequest { topic_id }: PartitioningRequest,
+        PartitioningRequest { topic_id, all_keys }: PartitioningRequest,
         caller: &Caller,
     ) -> Result<Partitioning, ServiceError> {
         let image = self.context.metadata.image();
@@ -70,8 +71,10 @@ impl RecordAccess {
                 .map(|it| partition_unavailable(name, it.partition, &it.reason)),
         };
         let filled = offsets.partitions.iter().filter(|it| it.log_start_offset < it.end_offset);
-        let logs: Vec<Span> = filled.map(|it| (it.partition, it.log_start_offset..it.end_offset)).collect();
-        let mut logs = spread(&logs, if is_compacted { MAX_COMPACTED_PARTITIONS } else { MAX_PARTITIONS });
+        let all_logs: Vec<Span> =
+            filled.map(|it| (it.partition, it.log_start_offset..it.end_offset)).collect();
+        let mut logs =
+            spread(&all_logs, if is_compacted { MAX_COMPACTED_PARTITIONS } else { MAX_PARTITIONS });
         let ends_per_log = if is_compacted { 2 } else { 1 };
         let length = END_OFFSETS.min(ENOUGH_KEYS / (ends_per_log * logs.len()).max(1));
         let ends: Vec<Span> =
@@ -91,8 +94,9 @@ impl RecordAccess {
             logs.extend(sampler.read(&spans, None).await?);
             found = sampler.recognise().await?;
         }
-        match sampler.error {
-            Some(error) if found.evidence == Evidence::NoKeys => Err(error),
+        match &sampler.error {
+            Some(error) if found.evidence == Evidence::NoKeys => Err(error.clone()),
+            _ if all_keys => sampler.examine_all(all_logs, found).await,
             _ => Ok(found),
         }
     }
@@ -133,19 +137,7 @@ impl Sampler<'_> {
 
     /// Adds one page of each span to the sample, and returns the remainders of the spans.
     async fn read(&mut self, spans: &[Span], max_records: Option<u32>) -> Result<Vec<Span>, ServiceError> {
-        let results = join_all(spans.iter().map(|span| self.page(span, max_records))).await;
-        let (mut records, mut remainders) = (Vec::new(), Vec::new());
-        for ((partition, offsets), result) in spans.iter().zip(results) {
-            match result {
-                Ok(page) => {
-                    self.scanned_bytes += page.scanned_bytes;
-                    records.extend(page.records);
-                    remainders.push((*partition, page.next_offset..offsets.end));
-                }
-                Err(error) => self.error = self.error.take().or(Some(error)),
-            }
-        }
-        remainders.retain(|(_, offsets)| !offsets.is_empty());
+        let (records, remainders) = self.pages(spans, max_records).await;
         self.with_sample(move |sample| {
             for record in records {
                 match (record.key.filter(|_| sample.size() < ENOUGH_KEYS), record.value) {
@@ -157,6 +149,51 @@ impl Sampler<'_> {
         })
         .await?;
         Ok(remainders)
+    }
+
+    /// Reads the whole logs, to find the keys that the sample's partitioning does not explain.
+    async fn examine_all(
+        mut self,
+        mut logs: Vec<Span>,
+        found: Partitioning,
+    ) -> Result<Partitioning, ServiceError> {
+        let mut strays = self.sample.strays(found, self.count);
+        while !logs.is_empty() && !strays.are_unexplained() && self.error.is_none() {
+            let spans = logs.split_off(logs.len().saturating_sub(PARALLEL_READS));
+            let (records, remainders) = self.pages(&spans, None).await;
+            logs.extend(remainders);
+            let examine = move || {
+                for record in records {
+                    if let (Some(key), Some(_)) = (record.key, record.value) {
+                        strays.add(&key, record.partition);
+                    }
+                }
+                strays
+            };
+            strays = self.compute(examine).await?;
+        }
+        Ok(Partitioning { is_incomplete: self.error.is_some(), ..strays.explain() })
+    }
+
+    /// Returns the records of one page of each span, and the remainders of the spans.
+    async fn pages(&mut self, spans: &[Span], max_records: Option<u32>) -> (Vec<RecordView>, Vec<Span>) {
+        let results = join_all(spans.iter().map(|span| self.page(span, max_records))).await;
+        let (mut records, mut remainders) = (Vec::new(), Vec::new());
+        for ((partition, offsets), result) in spans.iter().zip(results) {
+            let error = match result {
+                Ok(page) => {
+                    self.scanned_bytes += page.scanned_bytes;
+                    records.extend(page.records);
+                    remainders.push((*partition, page.next_offset..offsets.end));
+                    let unreadable = page.skipped.iter().find(|it| it.code != SkippedOffsets::DELETED);
+                    unreadable.map(|it| partition_unavailable(self.name, *partition, &it.reason))
+                }
+                Err(error) => Some(error),
+            };
+            self.error = self.error.take().or(error);
+        }
+        remainders.retain(|(_, offsets)| !offsets.is_empty());
+        (records, remainders)
     }
 
     async fn page(&self, span: &Span, max_records: Option<u32>) -> Result<RecordPage, ServiceError> {
@@ -177,16 +214,21 @@ impl Sampler<'_> {
         self.with_sample(move |sample| sample.recognise(count)).await
     }
 
-    /// Works on the sample on a thread that serves no requests.
     async fn with_sample<T: Send + 'static>(
         &mut self,
         work: impl FnOnce(&mut Sample) -> T + Send + 'static,
     ) -> Result<T, ServiceError> {
         let mut sample = std::mem::take(&mut self.sample);
-        let done = blocking::run(move || (work(&mut sample), sample)).await;
-        let (result, sample) =
-            done.ok_or_else(|| partition_unavailable(self.name, 0, "the node is stopping"))?;
+        let (result, sample) = self.compute(move || (work(&mut sample), sample)).await?;
         self.sample = sample;
         Ok(result)
+    }
+
+    /// Runs `work` on a thread that serves no requests.
+    async fn compute<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ServiceError> {
+        blocking::run(work).await.ok_or_else(|| partition_unavailable(self.name, 0, "the node is stopping"))
     }
 }

@@ -27,6 +27,7 @@ use chronik_admin_types::v1::ProducerRequest;
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 
+use crate::support::INCOMPLETE;
 use crate::support::call::Call;
 use crate::support::confirm::Risk;
 use crate::support::records::lines::Lines;
@@ -95,7 +96,8 @@ impl ProduceArgs {
         let names =
             || produced.partitions.iter().map(|one| format!("{}-{}", self.topic, one.partition)).collect();
         let report = call.report("RecordsProduced", &produced, |width| describe(&produced, width), names)?;
-        Ok(report.with_exit_code(produced.failure.map_or(0, |failure| failure.exit_code)))
+        let without_failure = if placement.may_miss_keys() { INCOMPLETE } else { 0 };
+        Ok(report.with_exit_code(produced.failure.map_or(without_failure, |failure| failure.exit_code)))
     }
 }
 

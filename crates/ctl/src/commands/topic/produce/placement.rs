@@ -58,6 +58,8 @@ pub(super) enum Need {
     /// They have a partition without it, but it may reveal a mistake or an earlier partition.
     Check,
     Required,
+    /// They have a tombstone, whose key may be anywhere in the topic.
+    AllKeys,
 }
 
 /// The state of placing the records of one command.
@@ -67,6 +69,8 @@ pub(super) struct Placement<'a> {
     topic: &'a ProducerInfo,
     /// `None` until it has been requested.
     partitioning: Option<Partitioning>,
+    /// Whether it covers all keys, as far as the node could read them.
+    has_all_keys: bool,
     /// Whether `murmur2` places the keys on which the candidates differ.
     prefers_default: bool,
     /// Present if the topic is compacted, and the user has not accepted every order.
@@ -92,6 +96,7 @@ impl<'a> Placement<'a> {
             chosen,
             topic,
             partitioning: None,
+            has_all_keys: false,
             prefers_default: false,
             order: (topic.requires_keys && !accepts_any_order).then(OrderCheck::default),
             sticky: seed,
@@ -104,23 +109,29 @@ impl<'a> Placement<'a> {
     /// Returns whether [`Self::learn`] must be called before these lines are placed.
     pub(super) fn need(&self, lines: &[Line]) -> Need {
         let need = |line: &Line| match self.rule(line) {
+            Rule::ByKey(_) if self.chosen.is_none() && self.deletes(&line.record) && !self.has_all_keys => {
+                Need::AllKeys
+            }
+            _ if self.partitioning.is_some() => Need::Nothing,
             Rule::ByKey(_) if self.chosen.is_none() => Need::Required,
             Rule::ByKey(_) if self.deletes(&line.record) => Need::Check,
             Rule::Kept(..) => Need::Check,
             _ => Need::Nothing,
         };
-        lines.iter().filter(|_| self.partitioning.is_none()).map(need).max().unwrap_or(Need::Nothing)
+        lines.iter().map(need).max().unwrap_or(Need::Nothing)
     }
 
     /// Whether the lines beside this one may decide the partitioner, because the topic may have no keys.
     pub(super) fn may_adopt_source(&self, line: &Line) -> bool {
         self.other_count(line).is_some()
-            && self.chosen.is_none()
-            && self.need(std::slice::from_ref(line)) == Need::Required
+            && self.partitioning.is_none()
+            && self.need(std::slice::from_ref(line)) >= Need::Required
     }
 
     /// Takes the result of sampling the topic. A topic without keys adopts the partitioner of a copy's source.
     pub(super) fn learn(&mut self, mut partitioning: Partitioning, lines: &[Line]) {
+        let need = self.need(lines);
+        self.has_all_keys = need == Need::AllKeys || partitioning.evidence == Evidence::NoKeys;
         if let Some(chosen) = self.chosen {
             partitioning.candidates = vec![chosen];
         } else if partitioning.evidence == Evidence::NoKeys
@@ -133,14 +144,22 @@ impl<'a> Placement<'a> {
         } else if let [only] = partitioning.candidates[..]
             && only != Partitioner::Murmur2
             && !partitioning.is_conclusive()
-            && self.need(lines) == Need::Required
+            && need >= Need::Required
         {
             self.note(format!(
                 "The topic has few keys. They fit the partitioner {only} ({}); --partitioner selects another one.",
                 only.clients()
             ));
         }
+        if partitioning.is_incomplete {
+            self.note(UNEXAMINED_NOTE.into());
+        }
         self.partitioning = Some(partitioning);
+    }
+
+    /// Whether a tombstone may have missed its key, because the node could not examine all keys.
+    pub(super) fn may_miss_keys(&self) -> bool {
+        self.partitioning.as_ref().is_some_and(|found| found.is_incomplete)
     }
 
     /// Lets `murmur2` place the keys on which the candidates differ, with a warning.
@@ -150,7 +169,7 @@ impl<'a> Placement<'a> {
 
     /// Goes on as if the topic had no keys, with a warning.
     pub(super) fn proceed_unsampled(&mut self, cause: &str, lines: &[Line]) {
-        let is_guess = self.need(lines) == Need::Required;
+        let is_guess = self.need(lines) >= Need::Required;
         self.learn(Sample::default().recognise(self.topic.partition_count), lines);
         self.note(if is_guess {
             format!(
@@ -349,6 +368,7 @@ impl<'a> Placement<'a> {
 
 const OTHER_PARTITIONS_NOTE: &str = "Some keys date from a smaller partition count or another producer, so tombstones also go to the partitions that their keys had then.";
 const STRAYS: &str = "some of the topic's keys are not where its partitioner puts them, so a tombstone may miss its key. topic search --key shows where a key is.";
+const UNEXAMINED_NOTE: &str = "Warning: not all of the topic's keys could be read in time, so a tombstone may miss a key that another partitioner has placed. Check with topic search --key. If all producers use one partitioner, pass --partitioner.";
 const DEFAULT_NOTE: &str = "Warning: the keys so far fit several partitioners. Where these differ, keys are placed with murmur2, as Java does it; --partitioner selects another one.";
 const UNCHECKED_ORDER_NOTE: &str = "Warning: the keys are too many to check them all. An older record may replace a newer one from another partition.";
 const COPY_REMEDY: &str = "Pass --repartition to place the keys anew, or --keep-partitions";
@@ -440,6 +460,30 @@ mod tests {
                 expected
             );
         }
+    }
+
+    #[test]
+    fn the_first_tombstone_needs_all_keys_and_reports_if_some_were_not_read() {
+        let topic = ProducerInfo { partition_count: 6, requires_keys: true, ..ProducerInfo::default() };
+        let lines = |value: Option<&str>| {
+            let record =
+                NewRecord { key: Some("k".into()), value: value.map(Into::into), ..NewRecord::default() };
+            [Line { number: 1, record, origin: Origin::Unplaced }]
+        };
+        let (args, values, tombstones) = (PlacementArgs::default(), lines(Some("v")), lines(None));
+        let found = Partitioning {
+            evidence: Evidence::Conclusive,
+            candidates: vec![Crc32],
+            ..Partitioning::default()
+        };
+        let mut placement = Placement::new(&args, None, &topic, false, 0);
+        assert_eq!(placement.need(&values), Need::Required);
+        placement.learn(found.clone(), &values);
+        assert_eq!((placement.need(&values), placement.need(&tombstones)), (Need::Nothing, Need::AllKeys));
+        assert!(!placement.may_miss_keys());
+        placement.learn(Partitioning { is_incomplete: true, ..found }, &tombstones);
+        assert_eq!((placement.need(&tombstones), placement.may_miss_keys()), (Need::Nothing, true));
+        assert_eq!(placement.new_notes(), [UNEXAMINED_NOTE]);
     }
 
     #[test]

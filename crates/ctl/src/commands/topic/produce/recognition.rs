@@ -23,7 +23,10 @@ pub(super) async fn learn(
     if need == Need::Nothing {
         return Ok(());
     }
-    let request = PartitioningRequest { topic_id: Some(writer.producer.topic_id.clone()) };
+    let request = PartitioningRequest {
+        topic_id: Some(writer.producer.topic_id.clone()),
+        all_keys: need == Need::AllKeys,
+    };
     let began = Instant::now();
     loop {
         match writer.client.partitioning(writer.topic, &request).await {
