@@ -344,7 +344,7 @@ impl Controller {
             let room = self.move_slots(image).others;
             return self.start_for(operation, moves, room).await;
         }
-        let members = self.groups.get(METADATA_GROUP).map(|g| g.members()).unwrap_or_default();
+        let members = self.groups.get(METADATA_GROUP).map_or_default(|g| g.members());
         if members.voters().iter().any(|v| v.broker() == node) {
             // The mover first takes the node out of the voters, so that the quorum never counts on a node that is
             // gone.

@@ -211,7 +211,7 @@ impl DataDir {
 
     /// Reads the stored positions of the other nodes.
     pub fn peer_positions(&self) -> Result<BTreeMap<i32, PeerPosition>, IdentityError> {
-        Ok(self.read::<PeerPositions>(PEERS_FILE)?.map(|stored| stored.positions).unwrap_or_default())
+        Ok(self.read::<PeerPositions>(PEERS_FILE)?.map_or_default(|stored| stored.positions))
     }
 
     /// Stores the positions of the other nodes durably.

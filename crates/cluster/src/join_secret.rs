@@ -21,7 +21,7 @@ pub(super) enum Request<'a> {
 impl JoinSecret {
     /// Returns the secret of a configuration.
     pub fn of(config: &NodeConfig) -> Self {
-        config.get(&settings::JOIN_SECRET).map(|secret| Self::new(secret.reveal())).unwrap_or_default()
+        config.get(&settings::JOIN_SECRET).map_or_default(|secret| Self::new(secret.reveal()))
     }
 
     pub(super) fn new(secret: &str) -> Self {
@@ -35,7 +35,7 @@ impl JoinSecret {
     /// Returns the proof for a request; empty without a secret.
     pub(super) fn prove(&self, request: Request<'_>) -> Bytes {
         let sign = |key| Bytes::copy_from_slice(hmac::sign(key, &request.message()).as_ref());
-        self.0.as_ref().map(sign).unwrap_or_default()
+        self.0.as_ref().map_or_default(sign)
     }
 
     /// Whether the proof was made for this request with this secret.

@@ -304,8 +304,8 @@ fn suitability(image: &MetadataImage, liveness: &Liveness, broker: BrokerId) -> 
 /// Returns the voters that can take over a group that this node leads: those in the ISR that are alive. The preferred
 /// leader comes first; voters that should not lead, or have a damaged log, come last.
 pub fn transfer_targets(group: &Group, image: &MetadataImage, liveness: &Liveness) -> Vec<RaftNodeId> {
-    let isr = liveness.leadership(group.id()).map(|l| l.isr).unwrap_or_default();
-    let preferred = image.partition(group.id()).map(|(_, _, p)| p.target().to_vec()).unwrap_or_default();
+    let isr = liveness.leadership(group.id()).map_or_default(|l| l.isr);
+    let preferred = image.partition(group.id()).map_or_default(|(_, _, p)| p.target().to_vec());
     let preferred: Vec<RaftNodeId> = preferred.into_iter().map(raft_id).collect();
     let can_lead = |v: &RaftNodeId| {
         isr.contains(&v.broker())

@@ -139,7 +139,7 @@ impl Mover {
             moves.iter().filter_map(|group| image.partition(*group)).flat_map(|(_, _, partition)| {
                 let (group, is_urgent) = (partition.group, urgent.contains(&partition.group));
                 // A learner's acknowledgement is needed from the moment that its promotion is appended.
-                let voters = self.groups.get(group).map(|it| it.members().voters()).unwrap_or_default();
+                let voters = self.groups.get(group).map_or_default(|it| it.members().voters());
                 let added = newcomers(partition).map(|replica| raft_id(*replica));
                 added.filter(move |id| is_urgent || voters.contains(id)).map(move |id| (group, id))
             });
@@ -274,7 +274,7 @@ impl Mover {
     /// Whether all live new replicas are in the ISR, so that they can be relied on once the move is reported
     /// as done.
     fn have_arrived(&self, id: GroupId, newcomers: &[BrokerId]) -> bool {
-        let isr = self.liveness.leadership(id).map(|l| l.isr).unwrap_or_default();
+        let isr = self.liveness.leadership(id).map_or_default(|l| l.isr);
         newcomers.iter().all(|b| isr.contains(b) || !self.liveness.is_alive(*b))
     }
 

@@ -30,7 +30,7 @@ pub fn of_settings(
     defaults: &TopicDefaults,
 ) -> BTreeMap<Uuid, Hazards> {
     let changed = settings_after(before, command);
-    changed.map(|(after, subject)| between(before, &after, &subject, defaults)).unwrap_or_default()
+    changed.map_or_default(|(after, subject)| between(before, &after, &subject, defaults))
 }
 
 /// The image after a change of settings, and the change's subject. `None` for other commands and rejected ones.

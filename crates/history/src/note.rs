@@ -36,7 +36,7 @@ impl Note {
     /// Begins a note, before the change is made. Id, time, node, result and changed values are filled in later.
     /// Without a recorder, the change is only logged.
     pub fn begin(recorder: Option<Arc<Recorder>>, change: AuditEntry) -> Self {
-        let before = recorder.as_ref().map(|recorder| recorder.values(&change.object)).unwrap_or_default();
+        let before = recorder.as_ref().map_or_default(|recorder| recorder.values(&change.object));
         let change = AuditEntry { result: "abandoned".into(), ..change };
         let hazards = destructive::of_action(&change.action).into_iter().collect();
         Self { change, before, sets: None, exact: None, hazards, recorder, is_closed: false }

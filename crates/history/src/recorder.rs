@@ -116,7 +116,7 @@ impl Recorder {
         look: impl Fn(&Object) -> Values + Send + Sync + 'static,
     ) -> Self {
         let path = data_dir.map(|dir| dir.join("unrecorded.jsonl"));
-        let waiting = path.as_deref().map(read_back).unwrap_or_default();
+        let waiting = path.as_deref().map_or_default(read_back);
         let (ids, look) = (Arc::new(Ids::new(node_id, life)), Box::new(look));
         let kept = Mutex::new(RecorderState { waiting, ..RecorderState::default() });
         Self { node_id, ids, look, path, kept, news: Notify::new() }

@@ -189,7 +189,7 @@ impl Drop for Handover {
         if let [only] = &self.0[..] {
             return only.wake_proposer();
         }
-        let mut by_runtime = SmallVec::<[(Handle, Vec<Arrival>); 1]>::new();
+        let mut by_runtime = SmallVec::<(Handle, Vec<Arrival>), 1>::new();
         for arrival in self.0.drain(..) {
             let runtime = arrival.partition.runtime();
             match by_runtime.iter_mut().find(|(known, _)| known.id() == runtime.id()) {

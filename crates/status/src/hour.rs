@@ -126,7 +126,7 @@ impl Values {
             let used_us = reading.cpu_us?.saturating_sub(before?.cpu_us?);
             Some(used_us / 10 / elapsed_ms)
         };
-        let latencies = before.map(|before| reading.latencies.since(&before.latencies)).unwrap_or_default();
+        let latencies = before.map_or_default(|before| reading.latencies.since(&before.latencies));
         let values = [
             cpu_percent(),
             reading.memory,
@@ -159,7 +159,7 @@ impl Hour {
 
     /// The latencies of the last minute, or of the time since the process started if that is shorter.
     pub fn last_minute(&self, now: &Latencies) -> Percentiles {
-        self.readings.front().map(|then| now.since(&then.latencies)).unwrap_or_default()
+        self.readings.front().map_or_default(|then| now.since(&then.latencies))
     }
 
     /// Returns the last hour in the form that dashboards get.

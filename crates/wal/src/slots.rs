@@ -210,7 +210,7 @@ impl<'a> SlotReader<'a> {
             let cached = self.cache.and_then(|cache| cache.get(place));
             self.block = Some((number, cached.map_or_else(|| self.read(digest, number), Ok)?));
         }
-        Ok(self.block.as_ref().map(|(_, slots)| &**slots).unwrap_or_default())
+        Ok(self.block.as_ref().map_or_default(|(_, slots)| &**slots))
     }
 
     fn read(&self, digest: &Digest, number: usize) -> Result<Slots, Failed> {

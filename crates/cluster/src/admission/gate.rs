@@ -138,7 +138,7 @@ impl Gate {
         if known.is_none_or(|b| b.directory_id != directory_id)
             && (id == self.me || self.registry.is_alive(id))
         {
-            let at = known.map(|b| format!(" at {}", b.endpoints.raft)).unwrap_or_default();
+            let at = known.map_or_default(|b| format!(" at {}", b.endpoints.raft));
             return Err(format!(
                 "node {id} is running{at} with another data directory: stop it first, or give this node another node_id"
             ));

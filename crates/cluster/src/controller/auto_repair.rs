@@ -55,7 +55,7 @@ impl Controller {
         let (image, liveness, policy) =
             (self.metadata.image(), &self.liveness, Policy::of(&self.config.get()));
         // The space of replicas that were given away must be free before the disk is low.
-        let limit = Some(policy.disk_percent).filter(|_| policy.is_enabled);
+        let limit = policy.is_enabled.then_some(policy.disk_percent);
         self.groups.wal().reclaim_eagerly_above(limit.unwrap_or(100));
         if !self.metadata.leader().is_some_and(|leader| liveness.is_alive(leader)) {
             return;

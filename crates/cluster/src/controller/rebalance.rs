@@ -68,7 +68,7 @@ impl Controller {
     /// that node, or all loads, so the rebalance would end with the cluster unbalanced.
     async fn awaits_reports(&mut self, image: &MetadataImage) -> bool {
         self.refresh_reports(image).await;
-        let missing = self.reports.as_ref().map(|(_, reports)| reports.missing()).unwrap_or_default();
+        let missing = self.reports.as_ref().map_or_default(|(_, reports)| reports.missing());
         let now = Instant::now();
         let is_awaited = |id: &&BrokerId| {
             (missing.contains(id) || !self.liveness.is_alive(**id))

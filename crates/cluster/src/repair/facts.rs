@@ -102,7 +102,7 @@ impl Facts<'_> {
 
     /// The brokers of the group's voters that are alive and in sync.
     pub(super) fn in_sync(&self, group: GroupId) -> Vec<BrokerId> {
-        let mut isr = (self.leadership)(group).map(|leadership| leadership.isr).unwrap_or_default();
+        let mut isr = (self.leadership)(group).map_or_default(|leadership| leadership.isr);
         isr.retain(|id| !self.presences.is_missing(*id));
         isr
     }

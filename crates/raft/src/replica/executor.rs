@@ -54,7 +54,7 @@ pub(super) enum Continuation {
 impl Group {
     /// How long a recently committed entry of this leader has waited. Zero outside the steady state.
     pub fn last_commit_time(&self) -> CommitTime {
-        self.executor.lock().steady.as_ref().map(|steady| steady.commit_timer.last).unwrap_or_default()
+        self.executor.lock().steady.as_ref().map_or_default(|steady| steady.commit_timer.last)
     }
 
     pub(super) fn step(self: &Arc<Self>, event: Event<'_>, attachment: Attachment<'_>) -> Continuation {

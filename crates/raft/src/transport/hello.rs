@@ -242,7 +242,7 @@ pub async fn join(
         oldest_protocol: PROTOCOLS.oldest,
         cluster_id: cluster_id.to_owned(),
         proof,
-        raft: dialer.sender.as_ref().map(|sender| sender.raft.clone()).unwrap_or_default(),
+        raft: dialer.sender.as_ref().map_or_default(|sender| sender.raft.clone()),
         policy: dialer.policy.clone(),
     };
     let mut client = client(dialer, address).await?;

@@ -105,7 +105,7 @@ impl Peers {
         if peer == self.inner.me || peers.get(&peer).is_some_and(|p| p.address == *address) {
             return;
         }
-        let meter = peers.get(&peer).map(|known| known.meter.clone()).unwrap_or_default();
+        let meter = peers.get(&peer).map_or_default(|known| known.meter.clone());
         let link = |class, address: &str, budget| {
             let events = self.inner.events.clone();
             let runtime = match class {
@@ -169,7 +169,7 @@ impl Peers {
 
     /// The meter of a peer. That of an unknown peer is not kept.
     pub(crate) fn meter(&self, peer: i32) -> Arc<RpcMeter> {
-        self.inner.peers.read().get(&peer).map(|known| known.meter.clone()).unwrap_or_default()
+        self.inner.peers.read().get(&peer).map_or_default(|known| known.meter.clone())
     }
 
     /// The latency and errors of Raft's calls to each peer.

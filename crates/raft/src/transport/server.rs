@@ -327,15 +327,15 @@ impl Service {
             outdated_metadata.or(metadata.map(|last| (last.term, last.index))).unwrap_or_default();
         Ok(HelloReply {
             node_id: self.me as u32,
-            cluster_id: cluster.map(|c| c.id.clone()).unwrap_or_default(),
+            cluster_id: cluster.map_or_default(|c| c.id.clone()),
             directory_id: directory_id.to_string(),
-            founders: cluster.map(|c| c.founders.iter().map(Into::into).collect()).unwrap_or_default(),
+            founders: cluster.map_or_default(|c| c.founders.iter().map(Into::into).collect()),
             formed: cluster.is_some_and(|c| c.formed),
             protocol: PROTOCOLS.newest,
             oldest_protocol: PROTOCOLS.oldest,
             oldest_level: levels.oldest,
             newest_level: levels.newest,
-            founding_level: cluster.map(|c| c.founding_level).unwrap_or_default(),
+            founding_level: cluster.map_or_default(|c| c.founding_level),
             metadata_term,
             metadata_index,
             awaits_renewal: outdated_metadata.is_some(),

@@ -99,7 +99,7 @@ impl<'a> Topics<'a> {
             (remedy, None)
         } else {
             let meant = self.nearest(client, name);
-            let hint = meant.map(|meant| format!(" (did it mean {meant}?)")).unwrap_or_default();
+            let hint = meant.map_or_default(|meant| format!(" (did it mean {meant}?)"));
             // To create a misspelt topic would only hide the error.
             let create = meant
                 .is_none_or(|meant| !is_misspelling(name, meant))

@@ -218,7 +218,7 @@ impl Finding<'_> {
             }
             _ => Suggestion::DescribeGroup(group),
         };
-        let partition = partition.map(|(topic, index)| format!("{topic}-{index}")).unwrap_or_default();
+        let partition = partition.map_or_default(|(topic, index)| format!("{topic}-{index}"));
         let cause = condition.cause(group, &partition, now_ms);
         let diagnosis = diagnosis(condition.code(), cause, condition.remedy(), Some(suggestion));
         Assessment {

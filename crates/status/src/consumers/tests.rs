@@ -88,7 +88,7 @@ impl Script {
         let members = self.connections(&ConsumerSelection::Members);
         let examination = Examination::new(&groups, &members, &image, second * 1000);
         let selection = examination.readers().filter(|_| !self.lacks_a_node || self.is_reported_elsewhere);
-        let readers = selection.map(|it| self.connections(&it)).unwrap_or_default();
+        let readers = selection.map_or_default(|it| self.connections(&it));
         let changes = examination.eviction_changes().collect();
         let found = examination.finish(&readers, !self.lacks_a_node, trends);
         for command in [Command::RaiseLevel { level: LEVELS.newest }, Command::RecordEvictions { changes }] {

@@ -40,7 +40,7 @@ fn sample(partition: &GroupPartition) -> Option<Sample> {
     partition.member_id.as_ref()?;
     let committed_ms = partition.committed_since_ms?;
     let delay_ms = committed_ms.saturating_sub(partition.first_unread_ms?);
-    Some(Sample { committed_ms, delay_ms, lag: partition.lag? }).filter(|_| delay_ms >= STALLED_MS)
+    (delay_ms >= STALLED_MS).then_some(Sample { committed_ms, delay_ms, lag: partition.lag? })
 }
 
 pub(super) fn key(group: &str, partition: &GroupPartition) -> Key {

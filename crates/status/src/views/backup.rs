@@ -187,7 +187,7 @@ fn about_timelines(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             if timelines.fork() == Some(Fork::Clone) { Severity::Info } else { Severity::Warning },
         ),
         paused.iter().map(|(id, _)| Affected::node(**id)).collect(),
-        |_| paused.first().map(|(_, archive)| archive.trouble.clone()).unwrap_or_default(),
+        |_| paused.first().map_or_default(|(_, archive)| archive.trouble.clone()),
         "backup status",
     );
     let left = timelines.earlier().iter().rfind(|earlier| {

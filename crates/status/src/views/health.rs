@@ -398,7 +398,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         "cert create",
     );
     let drained: Vec<&NodeView> = members().filter(|n| n.drained).collect();
-    let next = drained.first().map(|n| format!("node undrain {}", n.node_id)).unwrap_or_default();
+    let next = drained.first().map_or_default(|n| format!("node undrain {}", n.node_id));
     let message = |n: &str| format!("{n} drained: no partition leaders are placed there");
     findings.add(FindingCode::NodeDrained, named(drained), message, &next);
 }

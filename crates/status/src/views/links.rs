@@ -127,10 +127,10 @@ fn summary(snapshot: &ClusterSnapshot, link: &Link, reports: &[&LinkReport]) -> 
     let records = reports.iter().try_fold(0_i64, |sum, report| Some(sum.saturating_add(report.lag_records?)));
     let ms = reports.iter().try_fold(0, |greatest, report| Some(report.lag_ms?.max(greatest)));
     let readiness = reports.iter().filter_map(|report| report.readiness.as_ref()).min_by_key(|it| it.age_ms);
-    let promotion = readiness.map(promotion).unwrap_or_default();
+    let promotion = readiness.map_or_default(promotion);
     match records.filter(|_| is_complete) {
         Some(records) => {
-            let time = ms.map(|ms| format!(", {}", duration(ms.unsigned_abs() / 1000))).unwrap_or_default();
+            let time = ms.map_or_default(|ms| format!(", {}", duration(ms.unsigned_abs() / 1000)));
             format!("{head}; lag {}{time}{promotion}", count(records.unsigned_abs(), "record"))
         }
         None => format!("{head}; lag unknown{promotion}"),

@@ -86,7 +86,7 @@ fn node(
         raft,
         admin: Some(admin),
         rack: broker.and_then(|broker| broker.rack.clone()),
-        version: broker.map(|broker| broker.version.clone()).unwrap_or_default(),
+        version: broker.map_or_default(|broker| broker.version.clone()),
         leaders: share.leaders,
         replicas: share.replicas,
         preferred: share.preferred,

@@ -92,7 +92,7 @@ fn cuts(snapshot: &ClusterSnapshot, peers: fn(&Condition) -> &[BrokerId]) -> Vec
 /// Whether the partition has a leader whose entries reach the disks of no majority.
 fn is_blocked(snapshot: &ClusterSnapshot, partition: &Partition) -> bool {
     let Some(leadership) = snapshot.leaderships.get(&partition.group) else { return false };
-    let cuts = snapshot.conditions.get(&leadership.leader).map(|c| &*c.bulk_cuts).unwrap_or_default();
+    let cuts = snapshot.conditions.get(&leadership.leader).map_or_default(|c| &*c.bulk_cuts);
     let stores = |node: &BrokerId| {
         snapshot.alive.contains(node)
             && !cuts.contains(node)

@@ -20,7 +20,7 @@ pub(super) fn about_read_replicas(findings: &mut Findings, snapshot: &ClusterSna
             unplaced.extend(has_empty_rack.then(|| Affected::partition(&topic.name, index)));
         }
     }
-    let next = behind.first().map(describe).unwrap_or_default();
+    let next = behind.first().map_or_default(describe);
     findings.add(
         FindingCode::ReadReplicasBehind,
         behind,

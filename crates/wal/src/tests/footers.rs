@@ -71,7 +71,7 @@ fn if_a_footer_in_use_is_corrupt_the_entries_are_found_by_a_scan() {
     flip(&first, fs::metadata(&first).unwrap().len() - 64 - 20, 3);
     assert_eq!(everything(&wal), expected);
     assert!(wal.damaged().is_empty());
-    assert!(wal.group(2).locate(250).unwrap() == Some(250));
+    assert_eq!(wal.group(2).locate(250).unwrap(), Some(250));
 }
 
 #[test]

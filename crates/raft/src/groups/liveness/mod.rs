@@ -274,7 +274,7 @@ impl Liveness {
         self.inner.isrs.lock().begin(group, term, led_before, now);
         let members = self.groups().and_then(|groups| groups.get(group));
         let (mut voters, read_replicas) =
-            members.as_ref().map(|g| (g.voters(), g.read_replicas())).unwrap_or_default();
+            members.as_ref().map_or_default(|g| (g.voters(), g.read_replicas()));
         voters.retain(|voter| !members.as_ref().is_some_and(|g| self.is_obstructed(g, voter.broker())));
         let mut isr = self.reachable_since(&voters, led_before, now);
         isr.insert(isr.partition_point(|broker| *broker < self.inner.me), self.inner.me);
