@@ -10,7 +10,7 @@ pub fn document(piece: &[u8], samples: &[Value]) -> Vec<u8> {
     };
     let Some(sample) = samples.get(usize::from(*which) % samples.len().max(1)) else { return Vec::new() };
     let mut document = sample.clone();
-    for change in changes.chunks_exact(2) {
+    for change in changes.as_chunks::<2>().0 {
         let count = count(&document);
         // A value from elsewhere in the document often fits where any other would be rejected.
         let other = node(&mut document, &mut (usize::from(change[1]) % count)).cloned();

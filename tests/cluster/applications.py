@@ -10,7 +10,7 @@ from typing import Any
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 Settings = dict[str, Any]
-Steps = Generator[int, None, None]
+Steps = Generator[int]
 TIMEOUT = 30
 
 
@@ -92,7 +92,7 @@ class Application(threading.Thread):
                         if self.stopping.is_set() or (self.once and successes):
                             break
             # The binding reports a fatal error inside `poll` as a SystemError.
-            except (KafkaException, SystemError):
+            except KafkaException, SystemError:
                 self.stopping.wait(3)
 
 

@@ -70,7 +70,7 @@ class Caller:
         command = [self.node.ctl_program, *map(str, arguments)]
         return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=SECONDS, env=environment, check=False)
 
-    def bound(self, principal: str, role: str = "admin") -> "Caller":
+    def bound(self, principal: str, role: str = "admin") -> Caller:
         """Creates a key with the rights to records, and returns its caller."""
         request = {"name": principal.removeprefix("User:"), "role": role, "principal": principal}
         created = self.must("POST", "keys", request | {"allow": ["records:read", "records:write"]})

@@ -48,7 +48,7 @@ def served_by(node, client, version=ssl.TLSVersion.TLSv1_3):
             name = connection.getpeercert()["subject"][0][0][1]
             connection.sendall(API_VERSIONS)
             return name if connection.recv(1) else None
-    except (ssl.SSLError, ConnectionError):
+    except ssl.SSLError, ConnectionError:
         return None
 
 

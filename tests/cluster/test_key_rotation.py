@@ -38,7 +38,7 @@ class CertifiedNode(Node):
             with context.wrap_socket(socket.create_connection((host, int(port)), 30), server_hostname="localhost") as connection:
                 connection.sendall(API_VERSIONS)
                 return bool(connection.recv(1))
-        except (ssl.SSLError, ConnectionError):
+        except ssl.SSLError, ConnectionError:
             return False
 
 

@@ -156,7 +156,7 @@ def test_what_the_source_hides_from_the_links_user_is_unknown(cluster, source, t
     def expect(*causes):
         def is_reported():
             lists = link.blockers("--dry-run").splitlines(), link("verify", codes=(UNKNOWN,))["errors"]
-            return all(len(found) == len(causes) and all(map(str.startswith, found, causes)) for found in lists)
+            return all(len(found) == len(causes) and all(map(str.startswith, found, causes, strict=True)) for found in lists)
 
         until(is_reported, lambda: f"{causes} are the blockers: {link.blockers('--dry-run')}", SECONDS, 0.5)
 
@@ -273,7 +273,12 @@ def test_a_migration_from_three_kafka_brokers_whose_leaders_change_loses_nothing
 
     def follow():
         goals = list(load.sent)
-        until(lambda: all(map(int.__gt__, copied(), goals)), lambda: f"the copy passes {goals}: {copied()}", 2 * SECONDS, 0.5)
+        until(
+            lambda: all(map(int.__gt__, copied(), goals, strict=False)),
+            lambda: f"the copy passes {goals}: {copied()}",
+            2 * SECONDS,
+            0.5,
+        )
 
     strict, groups = f"{topic}-strict", [f"{topic}-{number}" for number in range(3)]
     with running_kafka(tmp_path) as kafka:

@@ -82,7 +82,7 @@ class ControlPlane:
     def _is_ready(self) -> bool:
         try:
             return bool(self.request("GET", "readyz") == "ok")
-        except (OSError, ApiError):
+        except OSError, ApiError:
             return False
 
     def start_controllers(self) -> None:

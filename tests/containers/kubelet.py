@@ -69,7 +69,7 @@ class Probe:
 class Pod:
     """One pod with one container, from its binding to its deletion."""
 
-    def __init__(self, kubelet: "Kubelet", pod: Any) -> None:
+    def __init__(self, kubelet: Kubelet, pod: Any) -> None:
         self.kubelet, self.api, self.pod = kubelet, kubelet.api, pod
         self.name, self.uid = pod["metadata"]["name"], pod["metadata"]["uid"]
         self.deleted = threading.Event()

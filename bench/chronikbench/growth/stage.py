@@ -50,7 +50,7 @@ class Size:
     acls: int
     records: int
 
-    def times(self, factor: int) -> "Size":
+    def times(self, factor: int) -> Size:
         return Size(*(factor * count for count in dataclasses.astuple(self)))
 
     def __str__(self) -> str:

@@ -202,7 +202,7 @@ fn record_key_use(server: &Server, id: &str, host: &str) {
 
 /// The address that a request comes from; empty if another node forwarded it.
 pub(super) fn host_of(request: &Extensions) -> String {
-    request.get::<PeerAddress>().map(|peer| peer.0.to_canonical().to_string()).unwrap_or_default()
+    request.get::<PeerAddress>().map_or_default(|peer| peer.0.to_canonical().to_string())
 }
 
 /// Rejects a caller that is bound to a Kafka principal whose ACLs would not limit it.

@@ -109,7 +109,7 @@ fn paths(routes: &[Route]) -> Vec<&'static str> {
 async fn not_found(uri: Uri) -> ApiError {
     let path: String = uri.path().chars().take(200).collect();
     let paths = paths(&routes());
-    let suggestion = nearest(&path, &paths).map(|path| format!("did you mean {path}? ")).unwrap_or_default();
+    let suggestion = nearest(&path, &paths).map_or_default(|path| format!("did you mean {path}? "));
     let hint = format!("{suggestion}the routes are {}", paths.join(", "));
     ApiError::new(404, NotFound, format!("there is nothing at {path}"), hint)
 }

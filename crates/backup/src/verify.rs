@@ -157,7 +157,7 @@ impl Archive {
             Ok(offsets) => Expectation { offsets, group, leader: Some(leader), leader_error: None },
             Err(cause) => {
                 let live = self.context.partitions.get(id);
-                let offsets = live.map(|it| self.archived_offsets(&it)).unwrap_or_default();
+                let offsets = live.map_or_default(|it| self.archived_offsets(&it));
                 Expectation { offsets, group, leader: None, leader_error: Some(cause.to_string()) }
             }
         }

@@ -48,7 +48,7 @@ pub(super) async fn run(links: Arc<Links>, id: Uuid, task: Task) {
             sleep(LEADER_CHECK).await;
             continue;
         };
-        let before = links.rounds.lock().get(&id).map(|(round, _)| round.clone()).unwrap_or_default();
+        let before = links.rounds.lock().get(&id).map_or_default(|(round, _)| round.clone());
         let began = Instant::now();
         // What was found stays true while the source cannot be asked.
         let mut round = Round { written: before.written, ..Round::default() };

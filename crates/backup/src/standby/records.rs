@@ -164,7 +164,7 @@ impl Archive {
         let followers = self.led_from_archive(|from, end, follows| follows && end >= from.end);
         let led = followers.iter().map(|one| (one.partition.id(), one.term)).collect();
         if known.as_ref().is_none_or(|known| known.led != led) {
-            let looks = known.take().map(|known| known.looks).unwrap_or_default();
+            let looks = known.take().map_or_default(|known| known.looks);
             let shares = ArchivedShares::of(followers.iter().map(|one| one.from.topic));
             *known = Some(StandbyPartition {
                 search: Search::new(self.store().await?, cluster),

@@ -298,12 +298,8 @@ impl Archive {
                     Err(error) => result = Err(error.into()),
                 }
             }
-            let mut starts = self
-                .starts
-                .lock()
-                .get(&partition.id())
-                .map(|all| all.after(progress.start))
-                .unwrap_or_default();
+            let mut starts =
+                self.starts.lock().get(&partition.id()).map_or_default(|all| all.after(progress.start));
             starts.retain(|start| start.end <= progress.safe);
             if !starts.is_empty() {
                 progress.start = starts.last().copied();

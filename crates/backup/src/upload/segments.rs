@@ -113,7 +113,7 @@ impl Archive {
                 if progress.settled >= from {
                     (progress.settled, progress.safe) = (progress.settled.max(end), progress.safe.max(end));
                 }
-                progress.unsettled_since = Some(Instant::now()).filter(|_| end < partition.bounds().1);
+                progress.unsettled_since = (end < partition.bounds().1).then(Instant::now);
                 progress.needs_listing |=
                     progress.after_gap.is_some_and(|next| next.first <= progress.settled);
             });

@@ -229,7 +229,7 @@ impl Clocks {
     /// The nodes of the cluster. The metadata alone may name too few while the cluster forms or the node catches up.
     fn nodes(&self) -> BTreeSet<BrokerId> {
         let Context { metadata, groups, liveness, .. } = &*self.context;
-        let voters = groups.get(METADATA_GROUP).map(|group| group.voters()).unwrap_or_default();
+        let voters = groups.get(METADATA_GROUP).map_or_default(|group| group.voters());
         let mut nodes: BTreeSet<BrokerId> = metadata.image().brokers().keys().copied().collect();
         nodes.extend(voters.iter().map(|voter| voter.broker()).chain(liveness.alive()));
         nodes

@@ -31,7 +31,7 @@ pub(super) async fn report_at_start(config: &NodeConfig, metadata: &MetadataLog)
     loop {
         let reported = async {
             metadata.catch_up(TIMEOUT).await?;
-            let unmet = metadata.image().broker(id).map(|me| me.unmet_policy.clone()).unwrap_or_default();
+            let unmet = metadata.image().broker(id).map_or_default(|me| me.unmet_policy.clone());
             send(metadata, id, &report, unmet).await
         };
         match reported.await {

@@ -29,7 +29,7 @@ pub fn inflations(document: &Value) -> Vec<(String, String)> {
             let content = &route["requestBody"]["content"]["application/json"];
             let reference = content["schema"]["$ref"].as_str().and_then(|path| document.pointer(&path[1..]));
             let example = example(&content["example"], reference.unwrap_or(&Value::Null));
-            let parameters = route["parameters"].as_array().map(Vec::as_slice).unwrap_or_default();
+            let parameters = route["parameters"].as_array().map_or_default(Vec::as_slice);
             for (what, target) in targets(template, parameters) {
                 add(what, &target, &example);
             }

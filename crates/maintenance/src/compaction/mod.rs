@@ -247,7 +247,7 @@ impl Maintenance {
         if let Some((order, term)) = order.zip(partition.ready_term()) {
             // A replica with a full disk accepts control entries, and chunks are large ones.
             let has_space = |broker| self.context.liveness.room(broker) == DiskSpaceLevel::Ample;
-            let voters = partition.group().map(|group| group.voters()).unwrap_or_default();
+            let voters = partition.group().map_or_default(|group| group.voters());
             let all_have_space =
                 || self.context.has_room() && voters.iter().all(|voter| has_space(voter.broker()));
             let has_waited = expiry_ms().saturating_sub(order.since_ms) >= compaction.tombstones_ms;

@@ -117,7 +117,7 @@ impl Context {
 
     /// The voters of the metadata group.
     pub fn metadata_voters(&self) -> BTreeSet<RaftNodeId> {
-        self.groups.get(METADATA_GROUP).map(|group| group.members().voters()).unwrap_or_default()
+        self.groups.get(METADATA_GROUP).map_or_default(|group| group.members().voters())
     }
 
     /// The cluster according to the metadata and gossip, without any node's report.

@@ -244,7 +244,7 @@ pub fn leaderless(partition: &str) -> ServiceError {
 
 /// Returns the error for a missing object. Its remedy suggests the `similar` name and the command `list`.
 pub fn unknown(code: ErrorCode, message: String, similar: Option<&str>, list: &str) -> ServiceError {
-    let suggestion = similar.map(|name| format!("did you mean '{name}'? ")).unwrap_or_default();
+    let suggestion = similar.map_or_default(|name| format!("did you mean '{name}'? "));
     ServiceError::new(ErrorKind::NotFound, code, message, format!("{suggestion}see {list}"))
 }
 

@@ -92,7 +92,7 @@ impl Placement {
         // Without a running replica, only the offset up to which the log is purged is known.
         let purged = if lost.is_some() { i64::try_from(state.purged_base).unwrap_or(i64::MAX) } else { 0 };
         let (log_start_offset, high_watermark) = running.as_ref().map_or((purged, purged), |p| p.bounds());
-        let sets = group.map(|group| group.members().voter_sets).unwrap_or_default();
+        let sets = group.map_or_default(|group| group.members().voter_sets);
         let end_offset = i64::try_from(state.end).unwrap_or(i64::MAX);
         let open = running.iter().flat_map(|partition| {
             let producers = partition.open_transactions().into_iter().map(|open| open.producer);

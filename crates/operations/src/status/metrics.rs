@@ -61,7 +61,7 @@ impl StatusService {
         let term_changes = self.past.term_changes.lock().record(tokio::time::Instant::now(), terms);
         let cluster = self.cluster_snapshot_from(NodeReports::new());
         let client_totals = self.ports.traffic.update_vitals().totals().clone();
-        let tolerance = polled.map(views::fault_tolerance).unwrap_or_default();
+        let tolerance = polled.map_or_default(views::fault_tolerance);
         MetricsSnapshot {
             tolerated_nodes: tolerance.nodes.map(|loss| loss.count),
             tolerated_racks: tolerance.racks.map(|loss| loss.count),

@@ -357,9 +357,9 @@ impl StatusService {
             certificate_problems: self.ports.certificate_problems(system_ms()),
             token_keys: self.tokens.as_ref().and_then(|tokens| tokens.failure()),
             lacks_lags: lags.is_none(),
-            share_groups: lags.as_ref().map(|lags| share_findings(lags)).unwrap_or_default(),
-            stuck_groups: lags.as_ref().map(|lags| stuck_groups(lags)).unwrap_or_default(),
-            expiring: lags.map(|lags| expiring(&lags)).unwrap_or_default(),
+            share_groups: lags.as_ref().map_or_default(|lags| share_findings(lags)),
+            stuck_groups: lags.as_ref().map_or_default(|lags| stuck_groups(lags)),
+            expiring: lags.map_or_default(|lags| expiring(&lags)),
             held_back: self.transactions.held_back(),
             unsupported_requests: self.ports.recent_unsupported_requests(),
             limits: self.limit_reports(),
@@ -433,7 +433,7 @@ impl StatusService {
         let state = log.state();
         let (first, next) = (state.first_index(), state.next_index());
         let partition = self.context.partitions.get(group.id());
-        let (log_start, high_watermark) = partition.as_ref().map(|p| p.bounds()).unwrap_or_default();
+        let (log_start, high_watermark) = partition.as_ref().map_or_default(|p| p.bounds());
         let last = next.saturating_sub(1);
         let mut is_at_rest = replication.committed == Some(last) && replication.applied == Some(last);
         let uptime_ms = |at| self.uptime_ms(at);

@@ -114,7 +114,7 @@ impl StatusService {
             .flat_map(|client| client_paths(&image, rack, ranges.rack_of(client.address), client))
             .chain(node_paths(&image, rack, TrafficKind::Replication, replicated))
             .chain(node_paths(&image, rack, TrafficKind::Forward, forwarded));
-        let elapsed = state.updated.replace(Instant::now()).map(|at| at.elapsed()).unwrap_or_default();
+        let elapsed = state.updated.replace(Instant::now()).map_or_default(|at| at.elapsed());
         state.meters.record(elapsed, paths);
     }
 }

@@ -57,9 +57,9 @@ async fn single_record_batches_are_one_piece_from_memory_and_from_the_disk() {
         node.append_copies(&batch, 100).await;
     }
     let expected: Vec<u8> = (0..1_000).flat_map(|offset| served(&batch, offset, node.epoch())).collect();
-    assert!(node.consume(0, 1 << 20, true).await.pieces == [&expected[..]]);
+    assert_eq!(node.consume(0, 1 << 20, true).await.pieces, [&expected[..]]);
     node = node.restart().await;
-    assert!(node.consume(0, 1 << 20, true).await.pieces == [&expected[..]]);
+    assert_eq!(node.consume(0, 1 << 20, true).await.pieces, [&expected[..]]);
 }
 
 #[tokio::test]

@@ -232,7 +232,7 @@ impl Node {
 
     /// The broker ids in sync, as this node knows them.
     pub(crate) fn isr(&self) -> Vec<i32> {
-        self.liveness.leadership(GROUP).map(|l| l.isr).unwrap_or_default()
+        self.liveness.leadership(GROUP).map_or_default(|l| l.isr)
     }
 
     /// Ends the node like the end of its process, except that its WAL is closed in an orderly way.

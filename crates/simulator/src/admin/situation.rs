@@ -169,7 +169,7 @@ impl Fault {
                 return Ok(());
             }
         }
-        let responses = transfers.map(|transfers| world.wait(transfers)).unwrap_or_default();
+        let responses = transfers.map_or_default(|transfers| world.wait(transfers));
         let bodies: Vec<_> = responses.iter().map(|response| response.body.to_string()).collect();
         Err(format!("{self} has not begun. {}", bodies.join(" ")))
     }

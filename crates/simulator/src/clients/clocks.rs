@@ -52,7 +52,7 @@ pub type SharedNotes = Arc<Mutex<Notes>>;
 
 /// Deletes a new topic and commits the offset of a new group, again and again.
 pub async fn write(mut session: Session, model: SharedModel, notes: SharedNotes) {
-    for number in 0.. {
+    for number in 0..=u32::MAX {
         sleep(WRITE_INTERVAL).await;
         if model.lock().is_idle {
             continue;

@@ -82,7 +82,7 @@ async fn create(session: &mut Session, name: &str, deletes: bool) {
         partitions: Some(PARTITIONS),
         replication_factor: None,
         assignments: Vec::new(),
-        configs: Some(("retention.bytes", RETENTION)).filter(|_| deletes).map(setting).into_iter().collect(),
+        configs: deletes.then_some(("retention.bytes", RETENTION)).map(setting).into_iter().collect(),
     };
     let created = async move |node: Node| node.create_topics(by, vec![topic], false, TIMEOUT).await;
     let (outcome, id) = match session.call(&endpoint, created).await.and_then(|mut results| results.pop()) {

@@ -57,7 +57,7 @@ async fn wait(
         }
         healthy_since = Instant::now();
         if began.elapsed() > patience {
-            let findings = report.map(|report| report.findings).unwrap_or_default();
+            let findings = report.map_or_default(|report| report.findings);
             let findings: Vec<String> =
                 findings.iter().map(|it| format!("{} {:?}", it.message, it.object_texts())).collect();
             return vec![format!("The cluster is not healthy after {} s: {findings:?}.", patience.as_secs())];

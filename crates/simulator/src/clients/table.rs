@@ -64,7 +64,7 @@ pub async fn run(mut session: Session, table: Table) {
         let partition = session.random.random_range(0..PARTITIONS);
         let key = session.random.random_range(0..KEYS);
         value += 1;
-        let written = Some(value).filter(|_| session.random.random_bool(0.8));
+        let written = session.random.random_bool(0.8).then_some(value);
         write(&mut session, &table, partition, key, written).await;
     }
 }

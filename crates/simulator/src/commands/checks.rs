@@ -31,7 +31,7 @@ pub fn has_settings(stored: &BTreeMap<String, String>, changes: &BTreeMap<String
 
 pub fn has_quota(node: &Node, entity: &QuotaEntity, limits: &BTreeMap<String, Option<f64>>) -> bool {
     let stored = node.access.list_quotas().into_iter().find(|it| it.entity == *entity);
-    let stored = stored.map(|it| it.limits).unwrap_or_default();
+    let stored = stored.map_or_default(|it| it.limits);
     limits.iter().all(|(name, limit)| stored.get(name) == limit.as_ref())
 }
 

@@ -75,6 +75,7 @@ impl Drop for Running {
 
 /// Runs a command, and records a finding if it succeeds with an incomplete result. `catch_up` returns whether the
 /// responding node has the latest metadata.
+#[expect(clippy::result_large_err, reason = "it passes on the result of the admin API")]
 async fn run<T: Clone + Debug, V: Future<Output = Verdict>, C: Future<Output = bool>>(
     (name, subject): (&str, Subject),
     command: impl Future<Output = Result<T, Problem>>,

@@ -342,7 +342,7 @@ async fn raft_group(call: Call, Name(name): Name) -> Result<RaftView, ApiError> 
     let mut groups = views::raft_groups(&snapshot);
     groups.retain(|group| sees_raft_group(&call.caller, &group.name));
     let known: Vec<&str> = groups.iter().map(|group| group.name.as_str()).collect();
-    let suggestion = nearest(&name, &known).map(|name| format!("did you mean {name}? ")).unwrap_or_default();
+    let suggestion = nearest(&name, &known).map_or_default(|name| format!("did you mean {name}? "));
     let hint = format!("{suggestion}see chronikctl raft list");
     Err(not_found(UnknownGroup, format!("there is no Raft group {}", shown(&name)), hint))
 }

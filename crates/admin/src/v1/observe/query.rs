@@ -30,8 +30,7 @@ impl Query {
         let axum::extract::Query(pairs) =
             parsed.map_err(|e| refused(format!("invalid query string: {e}"), known))?;
         if let Some((strange, _)) = pairs.iter().find(|(name, _)| !known.contains(&name.as_str())) {
-            let suggestion =
-                nearest(strange, known).map(|name| format!("; did you mean {name}?")).unwrap_or_default();
+            let suggestion = nearest(strange, known).map_or_default(|name| format!("; did you mean {name}?"));
             return Err(refused(format!("there is no parameter {strange}{suggestion}"), known));
         }
         Ok(Self { pairs })

@@ -199,7 +199,10 @@ fn fail(code: u8, message: &str) -> ExitCode {
 
 fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
     if let Some(path) = Environment::of_process().get("CHRONIK_ADVERTISE_FILE") {
-        block_on(Some(NonZeroUsize::MIN), wait_for_address(path));
+        let code = block_on(Some(NonZeroUsize::MIN), wait_for_address(path));
+        if code != ExitCode::SUCCESS {
+            return code;
+        }
     }
     let config = match args.load(default_config) {
         Ok(config) => config,

@@ -108,7 +108,7 @@ async fn round(writer: &Writer, errors: &DeadLetterErrors, id: GroupId) -> Optio
         // The cluster that an imported state comes from writes its dead letters, until the group begins here.
         let state = source.share_state(&group).filter(|state| !state.is_imported());
         let list_id = state.as_ref().and_then(ShareState::list_id);
-        let ranges: Vec<_> = state.map(|state| state.archiving().collect()).unwrap_or_default();
+        let ranges: Vec<_> = state.map_or_default(|state| state.archiving().collect());
         if ranges.is_empty() {
             continue;
         }

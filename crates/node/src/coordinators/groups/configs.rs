@@ -115,7 +115,7 @@ impl ConsumerGroups {
         let mut warnings = dead_letter_topic::warnings(&self.context, &image, &after, &sources);
         warnings.retain(|_| dead_letter_rights::target(&after).is_some_and(|topic| caller.sees_topic(topic)));
         warnings.extend(unchecked);
-        let (old, new) = (before.map(group_overrides).unwrap_or_default(), group_overrides(&after));
+        let (old, new) = (before.map_or_default(group_overrides), group_overrides(&after));
         let names: BTreeSet<_> = old.keys().chain(new.keys()).collect();
         let changes = names.into_iter().filter(|name| old.get(*name) != new.get(*name)).map(|name| {
             ChangedValue { name: name.clone(), old: old.get(name).cloned(), new: new.get(name).cloned() }

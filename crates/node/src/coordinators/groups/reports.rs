@@ -150,7 +150,7 @@ impl ConsumerGroups {
             report.protocol
         };
         let members_detail = report.members.into_iter().map(member).collect();
-        let window_starts = shares.as_ref().map(GroupShares::window_starts).unwrap_or_default();
+        let window_starts = shares.as_ref().map_or_default(GroupShares::window_starts);
         let share =
             shares.map(|shares| shares.into_detail(&share_settings(&self.context.config, &image, group)));
         Ok(GroupInfo {
@@ -233,7 +233,7 @@ fn partitions(
         // A group without members that has already lost records will not read the next ones either: no warning is needed.
         let is_abandoned = report.members.is_empty() && bounds.is_some_and(|b| *committed < b.log_start);
         let found = group.and_then(|group| states.unread.get(&(group, *committed)));
-        let backlog = found.map(|found| found.backlog(level)).unwrap_or_default();
+        let backlog = found.map_or_default(|found| found.backlog(level));
         let lag = bounds.map(|bounds| {
             let offsets = bounds.high_watermark - bounds.after(*committed).start;
             let held = if omits_held { backlog.held } else { 0 };

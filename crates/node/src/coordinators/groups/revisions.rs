@@ -207,7 +207,7 @@ impl ConsumerGroups {
             match topics.last_mut() {
                 Some(last) if last.topic == at.0 => last.partitions.push(change),
                 _ => {
-                    let id = image.topic(&at.0).map(|topic| topic.id).unwrap_or_default();
+                    let id = image.topic(&at.0).map_or_default(|topic| topic.id);
                     topics.push(TopicOffsets { topic: at.0, id, partitions: vec![change] });
                 }
             }
@@ -223,7 +223,7 @@ impl ConsumerGroups {
                 let at = committed.ok().flatten().filter(|at| at.offset != NO_OFFSET)?;
                 Some((index, Some((at.offset, at.metadata.as_str().to_owned())), None))
             });
-            let id = image.topic(&name).map(|topic| topic.id).unwrap_or_default();
+            let id = image.topic(&name).map_or_default(|topic| topic.id);
             TopicOffsets { topic: name.as_str().to_owned(), id, partitions: changes.collect() }
         };
         let topics = offsets.into_iter().map(topic).filter(|topic| !topic.partitions.is_empty());

@@ -223,8 +223,7 @@ impl Transactions {
         }
         // The names are only examples, because the coordinators may be lost too.
         incomplete.extend(committers.into_iter().flatten());
-        let examples =
-            listed(incomplete).map(|names| format!(", such as those of {names}")).unwrap_or_default();
+        let examples = listed(incomplete).map_or_default(|names| format!(", such as those of {names}"));
         let consequence = if doubts.is_empty() {
             "restart their producers first, or their next commits include these records"
         } else {

@@ -265,8 +265,7 @@ impl History {
     /// The nodes that have the topic and can be asked: the leader, then this node, then the others.
     fn history_holders(&self, group: GroupId) -> Vec<BrokerId> {
         let image = self.context.metadata.image();
-        let replicas =
-            image.partition(group).map(|(_, _, partition)| partition.replicas.clone()).unwrap_or_default();
+        let replicas = image.partition(group).map_or_default(|(_, _, partition)| partition.replicas.clone());
         let leader = self.context.leadership(group).map(|led| led.leader);
         let mut holders: Vec<BrokerId> =
             replicas.iter().map(|replica| replica.broker).chain(leader).collect();

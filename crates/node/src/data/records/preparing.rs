@@ -87,7 +87,7 @@ impl Preparing {
         const OVERHEAD_BYTES: usize = 1024;
         let bytes = batch_bytes + OVERHEAD_BYTES;
         let more = |total: usize| Some(total + bytes).filter(|total| *total <= self.max_bytes);
-        self.total.fetch_update(Ordering::AcqRel, Ordering::Acquire, more).ok()?;
+        self.total.try_update(Ordering::AcqRel, Ordering::Acquire, more).ok()?;
         let (gone_on, last) = oneshot::channel();
         let mut lines = self.lines.lock();
         let waiting = lines.get(&source).map_or(0, |line| line.waiting);

@@ -122,7 +122,7 @@ pub(crate) fn broker_info(broker: &Broker, listener: &str) -> Option<BrokerInfo>
 
 /// A partition that moves, as KIP-455 shows it.
 pub fn reassignment(topic: String, index: i32, partition: &Partition) -> Reassignment {
-    let leaving = partition.moving.as_ref().map(|m| brokers_of(&m.leaving)).unwrap_or_default();
+    let leaving = partition.moving.as_ref().map_or_default(|m| brokers_of(&m.leaving));
     Reassignment::new(
         topic,
         index,

@@ -91,7 +91,7 @@ impl Placement {
         let image = self.context.metadata.image();
         let me = InitialVoter {
             id: self.context.id(),
-            directory_id: image.broker(self.context.id()).map(|b| b.directory_id).unwrap_or_default(),
+            directory_id: image.broker(self.context.id()).map_or_default(|b| b.directory_id),
         };
         let invited = InvitedNode { id, cluster: image.cluster_id().unwrap_or_default(), endpoints };
         invited.probe(self.context.caller.dialer(), me).await.map_err(|detail| {
@@ -279,8 +279,7 @@ impl Placement {
         if let Some(blocker) = plan.blockers.iter().find(without_quorum) {
             let down: Vec<String> = after
                 .partition(blocker.group)
-                .map(|(_, _, p)| p.target().iter().map(|r| r.broker).collect::<Vec<_>>())
-                .unwrap_or_default()
+                .map_or_default(|(_, _, p)| p.target().iter().map(|r| r.broker).collect::<Vec<_>>())
                 .into_iter()
                 .filter(|b| *b != node && !alive(*b))
                 .map(|b| format!("node {b} is down"))

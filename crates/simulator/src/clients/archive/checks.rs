@@ -66,7 +66,7 @@ impl Workload {
             at_ms,
             cluster: self.cluster.clone(),
             topics: self.topics.clone(),
-            queues: self.shares.as_ref().map(|notes| notes.lock().queues.clone()).unwrap_or_default(),
+            queues: self.shares.as_ref().map_or_default(|notes| notes.lock().queues.clone()),
         });
         Ok(())
     }

@@ -349,7 +349,7 @@ impl Workload {
         self.last_value += 1;
         Record {
             key: self.random.random_range(0..KEYS),
-            value: Some(self.last_value).filter(|_| self.random.random_ratio(5, 6)),
+            value: self.random.random_ratio(5, 6).then_some(self.last_value),
         }
     }
 

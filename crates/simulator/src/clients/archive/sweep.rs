@@ -28,7 +28,7 @@ pub struct SweepData {
 
 impl From<Workload> for SweepData {
     fn from(workload: Workload) -> Self {
-        let queues = workload.shares.as_ref().map(|notes| notes.lock().queues.clone()).unwrap_or_default();
+        let queues = workload.shares.as_ref().map_or_default(|notes| notes.lock().queues.clone());
         let [plain_group, compacted_group] = [PLAIN, TABLE].map(|name| workload.topics[name].group);
         Self { workload, queues, plain_group, compacted_group }
     }

@@ -211,7 +211,7 @@ async fn replay(mut client: Client) {
 
 /// Commits an offset, and fetches it.
 async fn commit(mut client: Client) {
-    for offset in 0.. {
+    for offset in 0..=i64::MAX {
         client.begin();
         let (name, sender) = (client.name, offsets::client(&client.session, 7));
         let request = move |node: Node, _, _| async move {
@@ -229,7 +229,7 @@ async fn commit(mut client: Client) {
 /// Commits a transaction with a record and an offset. Some begin with `InitProducerId`.
 async fn transact(mut client: Client) {
     let (name, mut identity) = (client.name, None);
-    for offset in 0.. {
+    for offset in 0..=i64::MAX {
         client.begin();
         let init = move |node: Node, _, _| async move {
             node.init_transactions(name.to_owned(), None, TRANSACTION_TIMEOUT_MS).await
@@ -255,7 +255,7 @@ async fn transact(mut client: Client) {
 
 /// Gives a setting of the topic a new value.
 async fn change_metadata(mut client: Client) {
-    for bytes in 1_000_000.. {
+    for bytes in 1_000_000..=i32::MAX {
         client.begin();
         let config = [("max.message.bytes".to_owned(), Some(bytes.to_string()))].into();
         let (name, request) = (client.name, AlterTopicRequest { config, ..AlterTopicRequest::default() });

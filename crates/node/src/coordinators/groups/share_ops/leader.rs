@@ -210,7 +210,7 @@ impl ConsumerGroups {
                 ShareReply::FirstAvailable(partition.first_available(group, share_policy(settings)))
             }
             Action::Discarded(filter) => {
-                let (state, log_start) = share.view().map(|it| (it.state, it.log.start)).unwrap_or_default();
+                let (state, log_start) = share.view().map_or_default(|it| (it.state, it.log.start));
                 let ranges = ranges::select(state.discarded(), &filter, log_start);
                 ShareReply::Discarded { ranges, log_start, unlisted: state.unlisted() }
             }
@@ -234,10 +234,8 @@ impl ConsumerGroups {
     async fn counted_status(&self, share: &LedShare, max_ranges: usize) -> Option<ShareStatus> {
         let LedShare { partition, group, settings, .. } = share;
         let view = share.view();
-        let mut status = view
-            .as_ref()
-            .map(|view| self.status(partition.id(), group, view, max_ranges))
-            .unwrap_or_default();
+        let mut status =
+            view.as_ref().map_or_default(|view| self.status(partition.id(), group, view, max_ranges));
         let (unfinished, end): (Vec<_>, _) =
             if let Some(view) = view.filter(|_| status.start_offset.is_some()) {
                 (view.state.unfinished(view.log.clone()).collect(), view.log.end)

@@ -11,7 +11,7 @@ use super::ranges;
 
 impl LedShare {
     pub(super) async fn redeliver(&self, filter: &DiscardFilter, dry_run: bool) -> Option<ShareReply> {
-        let (state, log_start) = self.view().map(|view| (view.state, view.log.start)).unwrap_or_default();
+        let (state, log_start) = self.view().map_or_default(|view| (view.state, view.log.start));
         let selected = ranges::select(state.discarded(), filter, log_start);
         let unlisted = ranges::unlisted(&state, filter, &selected);
         let (deleted, mut offsets): (Vec<_>, Vec<_>) =

@@ -131,7 +131,7 @@ impl Pipeline {
         for name in TOPICS {
             let topic = until!(format!("{name} exists"), session.topic(name).await);
             let nodes: Vec<MachineId> =
-                topic.partition(0).map(|partition| partition.replicas.clone()).unwrap_or_default();
+                topic.partition(0).map_or_default(|partition| partition.replicas.clone());
             for node in nodes {
                 let read = until!(format!("node {node} serves {name}"), {
                     let has_moved = !session.topic(name).await?.partition(0)?.replicas.contains(&node);
