@@ -12,7 +12,7 @@ const JAVA_BATCHES: &str = include_str!("../../../crates/log/src/testdata/java-b
 fn java_batches() -> Vec<Vec<u8>> {
     let lines = JAVA_BATCHES.lines().filter(|line| !line.starts_with('#'));
     let digits = lines.filter_map(|line| Some(line.split_once(' ')?.1.as_bytes()));
-    let byte = |pair: &[u8]| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok();
+    let byte = |pair: &[u8; 2]| u8::from_str_radix(str::from_utf8(pair).ok()?, 16).ok();
     digits.map(|digits| digits.as_chunks::<2>().0.iter().filter_map(byte).collect()).collect()
 }
 
