@@ -8,8 +8,9 @@
 
 use std::borrow::Cow;
 use std::fmt::{Arguments, Write};
-use std::sync::atomic::{AtomicU64, Ordering};
 
+use icu_properties::CodePointMapData;
+use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
 use unicode_width::UnicodeWidthStr;
 
 /// Escapes a piece of a line, such as a name. A line break is escaped too: otherwise a name could forge a line of its
@@ -101,40 +102,15 @@ fn escaped(text: &str, shown: impl Fn(char) -> bool) -> Cow<'_, str> {
         .into()
 }
 
-/// Whether a character is visible and does nothing else. Beyond ASCII the standard library decides: `escape_debug`
-/// leaves such a character as it is. Another character goes before it, because an accent is visible only on one.
+/// Whether a character is visible and does nothing else: it is no control or format character, no separator other than the
+/// space, and is assigned.
 fn is_visible(letter: char) -> bool {
+    const INVISIBLE: GeneralCategoryGroup =
+        GeneralCategoryGroup::Other.union(GeneralCategoryGroup::Separator);
     if letter.is_ascii() {
         return !letter.is_ascii_control();
     }
-    VISIBILITY.get(letter, |letter| String::from_iter(['x', letter]).escape_debug().nth(1) == Some(letter))
-}
-
-static VISIBILITY: CharacterCache = CharacterCache::new();
-
-/// Two bits for each character: whether a property of it is known, and its value. Unused pages take no memory.
-struct CharacterCache([AtomicU64; CACHE_WORDS]);
-
-const CHARACTERS_PER_WORD: usize = 32;
-const CACHE_WORDS: usize = char::MAX as usize / CHARACTERS_PER_WORD + 1;
-
-impl CharacterCache {
-    #[allow(clippy::large_stack_arrays, reason = "it is evaluated at compile time")]
-    const fn new() -> Self {
-        Self([const { AtomicU64::new(0) }; CACHE_WORDS])
-    }
-
-    fn get(&self, letter: char, compute: impl FnOnce(char) -> bool) -> bool {
-        const KNOWN: u64 = 0b10;
-        let word = &self.0[letter as usize / CHARACTERS_PER_WORD];
-        let shift = 2 * (letter as usize % CHARACTERS_PER_WORD);
-        let mut bits = word.load(Ordering::Relaxed) >> shift;
-        if bits & KNOWN == 0 {
-            bits = KNOWN | u64::from(compute(letter));
-            word.fetch_or(bits << shift, Ordering::Relaxed);
-        }
-        bits & 1 == 1
-    }
+    !INVISIBLE.contains(CodePointMapData::<GeneralCategory>::new().get(letter))
 }
 
 #[cfg(test)]
@@ -143,26 +119,16 @@ mod tests {
 
     #[test]
     fn text_stays_as_it_is() {
-        for text in ["", "orders-3", r#"a "quoted" \ 'word'"#, "Zürich, e\u{301}, 東京, עברית, ▁▂█ … ·", "🦀"]
-        {
+        for text in [
+            "",
+            "orders-3",
+            r#"a "quoted" \ 'word'"#,
+            "Zürich, e\u{301}, 東京, עברית, ▁▂█ … ·",
+            "हिन्दी ไทย",
+            "🦀",
+        ] {
             assert!(matches!(visible(text), Cow::Borrowed(same) if same == text), "{text}");
         }
-    }
-
-    #[test]
-    fn each_character_is_classified_once() {
-        static CACHE: CharacterCache = CharacterCache::new();
-        let (letters, mut computed) = (('\u{4e00}'..'\u{4f00}').chain([char::MAX]), 0);
-        let property = |letter| u32::from(letter).is_multiple_of(3);
-        for letter in letters.clone().chain(letters) {
-            let found = CACHE.get(letter, |letter| {
-                computed += 1;
-                property(letter)
-            });
-            assert_eq!(found, property(letter));
-        }
-        assert_eq!(computed, 257);
-        assert!(is_visible('東') && VISIBILITY.get('東', |_| false), "the screen uses the cache");
     }
 
     #[test]
