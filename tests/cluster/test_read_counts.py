@@ -1,5 +1,6 @@
 """How much a node reads from its files for the records that it delivers."""
 
+import os
 import pathlib
 
 import checker
@@ -7,6 +8,7 @@ import messages
 import pytest
 import wire
 from cluster import Cluster
+from test_sorting import evict
 
 PARTITIONS = 24
 BATCHES = 4
@@ -60,3 +62,42 @@ def test_a_replay_reads_each_byte_once(node, max_bytes, partition_max_bytes):
     delivered = replay(node, max_bytes, partition_max_bytes)
     assert delivered == PARTITIONS * BATCHES * len(BATCH)
     assert 1 <= (bytes_read(node) - before) / delivered < 1.3
+
+
+def has_direct_io(directory):
+    try:
+        os.close(os.open(next(directory.glob("wal/*.wal")), os.O_RDONLY | os.O_DIRECT))
+    except OSError:
+        return False
+    return True
+
+
+def test_a_single_replay_of_long_runs_does_not_fill_the_page_cache():
+    batches = [wire.record_batch([bytes([number]) * 200_000]) for number in range(50)]
+    with Cluster(1, settings={"scrub_interval_ms": 0}) as cluster:
+        (only,) = cluster.nodes
+        checker.create(cluster, TOPIC, 1, replication=1)
+        with wire.Connection(only.address, timeout=60) as connection:
+            for batch in batches:
+                assert connection.produce(TOPIC, 0, batch, timeout_ms=60_000).error == 0
+        written = wire.read_log(only.address, TOPIC, 0, len(batches))
+        only.stop()
+        only.start()
+        cluster.wait_ready(only)
+        cluster.wait_in_sync(TOPIC)
+        evict(only)
+
+        def share_from_disk():
+            # `read_log` would fetch the first batch twice, like two consumers.
+            before, received = only.usage().read_bytes, []
+            with wire.Connection(only.address, timeout=60) as consumer:
+                while len(received) < len(batches):
+                    fetched = consumer.fetch(TOPIC, 0, len(received), max_bytes=1 << 20)
+                    assert fetched.error == 0
+                    received += [batch for _, _, batch in wire.whole_batches(fetched.records)]
+            assert b"".join(received) == written
+            return (only.usage().read_bytes - before) / len(written)
+
+        if share_from_disk() < 0.9 or not has_direct_io(only.data):
+            pytest.skip("this file system has no direct I/O, or does not count reads")
+        assert share_from_disk() > 0.9

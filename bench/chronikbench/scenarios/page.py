@@ -188,6 +188,8 @@ def measure_older_reads(run, cluster, records):
     cluster.forget_cached_files()
     run.fill_page_cache()
     uncached = measure_reads(cluster, "older", records, 1, UNCACHED, UNCACHED_CPU)
+    # Chronik puts records into the page cache only when they are read for the second time.
+    franz.consume(cluster, "older", records)
     cached = measure_reads(cluster, "older", records, CACHED_READS, CACHED, CACHED_CPU)
     for topic in ("older", "between"):
         calls.delete_topic(cluster, topic, topics.CREATE_SECONDS)

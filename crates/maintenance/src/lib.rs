@@ -38,6 +38,7 @@ use chronik_node::base::partitions::worklist::Worklist;
 use chronik_node::data::history::History;
 use chronik_partition::LivePartition;
 use chronik_util::buffers;
+use chronik_wal::Wal;
 
 pub use scrub::ScrubStates;
 use state_file::StateFile;
@@ -112,7 +113,7 @@ impl Maintenance {
         tasks.spawn("scrub", self, scrub::run);
         let wal = self.context.groups.wal();
         tasks.every("disk reclaim", RECLAIM_CHECK_INTERVAL, wal, async |wal| wal.retry_failed_reclaim());
-        tasks.every("idle buffers", IDLE_BUFFER_INTERVAL, &(), async |()| free_idle_memory());
+        tasks.every("idle buffers", IDLE_BUFFER_INTERVAL, wal, async |wal| free_idle_memory(&wal));
         retention::start_tasks(self);
         compaction::start_tasks(self);
         erasure::start_tasks(self);
@@ -120,7 +121,8 @@ impl Maintenance {
     }
 }
 
-fn free_idle_memory() {
+fn free_idle_memory(wal: &Wal) {
+    wal.free_idle_buffers();
     buffers::free_unused();
     // mimalloc returns freed memory to the kernel only when it releases a later page, which an idle node may never do.
     // A block of this size has a page of its own. Remove this when the crate has a safe form of `mi_collect`.

@@ -19,7 +19,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
 const USAGE: &str = "usage: wal_cost DIR COMMAND
   write GROUPS ENTRY_BYTES ENTRIES_PER_FLUSH MB   append to the groups in turn
-  read STEP                                       read every STEPth group, from the disk and then again
+  read STEP                                       read every STEPth group, from the disk and then twice again
   index GROUPS ENTRIES_PER_FILE FILES             write files of empty entries, as large an index as full files have
   sort MEMORY_MB                                  sort all entries, with an empty page cache and buffers of this size
   reclaim GROUPS SEGMENTS                         write segments, and measure a step of the reclaimer among them
@@ -51,7 +51,7 @@ fn main() -> Result<()> {
         ("read", &[step]) => {
             let wal = open()?;
             drop_cache(dir)?;
-            ["disk", "page cache"]
+            ["disk", "disk, into the page cache", "page cache"]
                 .into_iter()
                 .try_for_each(|name| measure(name, || read(&wal, step as usize)))
         }
@@ -109,9 +109,9 @@ fn read(wal: &Wal, step: usize) -> Result<u64> {
     let mut bytes = 0;
     while !positions.is_empty() {
         for (log, next) in &mut positions {
-            let entries = log.read(*next..u64::MAX, FETCH_BYTES)?;
+            let entries = log.consume(*next..u64::MAX, FETCH_BYTES)?;
             *next += entries.len() as u64;
-            log.read_ahead(*next..u64::MAX, FETCH_BYTES);
+            log.consume_ahead(*next..u64::MAX, FETCH_BYTES);
             bytes += entries.iter().map(|entry| entry.body.len() as u64).sum::<u64>();
         }
         positions.retain(|(log, next)| *next < log.state().next_index());

@@ -18,11 +18,11 @@ use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::RwLock;
 
-use super::disk::{Access, Disk, DiskFile};
+use super::disk::{Access, Buffer, Disk, DiskFile};
 use super::pages::{read_up_to, settle};
 
 /// Length of the header page: frames begin here.
@@ -59,6 +59,8 @@ pub struct WalFile {
     len: AtomicU64,
     /// The end of the last page that the disk could not read; 0 if it could read everything requested.
     unreadable_end: AtomicU64,
+    /// Whether its file system has no direct I/O, or needs a larger alignment.
+    rejects_direct_reads: AtomicBool,
     disk: Arc<dyn Disk>,
     handle: RwLock<Handle>,
 }
@@ -147,7 +149,8 @@ impl WalFile {
     fn new(disk: &Arc<dyn Disk>, path: &Path, seq: u64, seed: u32, len: u64, handle: Handle) -> Self {
         let (disk, path) = (disk.clone(), path.to_path_buf());
         let (len, unreadable_end) = (AtomicU64::new(len), AtomicU64::new(0));
-        Self { seq, path, seed, version: 0, len, unreadable_end, disk, handle: handle.into() }
+        let (rejects_direct_reads, handle) = (AtomicBool::new(false), handle.into());
+        Self { seq, path, seed, version: 0, len, unreadable_end, rejects_direct_reads, disk, handle }
     }
 
     /// A file whose seed and length are known without reading it.
@@ -244,7 +247,25 @@ impl WalFile {
 
     /// Opens the file again: see [`Disk::open_direct`].
     pub fn open_direct(&self) -> io::Result<Box<dyn DiskFile>> {
-        self.disk.open_direct(&self.path)
+        self.disk.open_direct(&self.path, Access::Write)
+    }
+
+    /// Opens the file again for reads that bypass the page cache, if that is possible.
+    pub fn open_for_direct_reads(&self) -> Option<Box<dyn DiskFile>> {
+        if self.rejects_direct_reads.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.disk
+            .open_direct(&self.path, Access::Read)
+            .inspect_err(|error| self.note_failed_direct_read(error))
+            .ok()
+    }
+
+    /// Ends the direct reads of this file, if the error shows that none can succeed.
+    pub fn note_failed_direct_read(&self, error: &io::Error) {
+        if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) {
+            self.rejects_direct_reads.store(true, Ordering::Relaxed);
+        }
     }
 
     /// Whether its checkpoint may refer to states in earlier files.
@@ -325,7 +346,7 @@ impl WalFile {
     }
 
     /// Fills a part of `buf` from `offset` on: see [`DiskFile::read_part_at`].
-    pub fn read_part(&self, buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+    pub fn read_part(&self, buf: Buffer, part: Range<usize>, offset: u64) -> io::Result<Buffer> {
         self.with(|file| file.read_part_at(buf, part, offset))
     }
 

@@ -46,6 +46,7 @@ mod budget;
 mod cache;
 mod checkpoint;
 mod codec;
+mod consume;
 mod contents;
 mod corrupt_entries;
 mod digest;
@@ -126,6 +127,7 @@ pub use types::{Body, CheckpointSource, Entry, EntryHeader, GroupId, GroupState,
 pub use volumes::{Volume, VolumeHealth, VolumeKind, VolumeState, WalFault};
 
 use budget::Budget;
+use consume::Consumers;
 use corrupt_entries::CorruptEntries;
 use disk::{Disk, DiskLock};
 use disk_pressure::Gauge;
@@ -201,6 +203,7 @@ struct Shared {
     /// The positions of entries in sealed files that were looked up lately.
     slots: SlotCache,
     read_ahead: ReadAhead,
+    consumers: Consumers,
     /// Triggers the reclaimer when entries may have been discarded, so that space can perhaps be freed.
     reclaim: Trigger,
     /// Why the reclaimer's last step has failed.

@@ -39,7 +39,7 @@ impl GroupLog {
                 fetch(
                     self.group.id,
                     self.plan(range.clone(), max_bytes)?,
-                    Reading::Cached(&self.shared.read_ahead),
+                    Reading::Cached(&self.shared.read_ahead, None),
                 )
             };
             match self.retry_if_outdated(read) {
@@ -71,17 +71,31 @@ impl GroupLog {
         {
             log.lagged_at = Some(options.clock.now());
         }
+        let is_hot = first >= log.hot_first();
         drop(log);
-        self.read(range, max_bytes)
+        let planned = if is_hot { None } else { self.plan(range.clone(), max_bytes).ok() };
+        planned
+            .and_then(|planned| self.consume_planned(planned))
+            .map_or_else(|| self.read(range, max_bytes), Ok)
+    }
+
+    /// Like [`read_ahead`](Self::read_ahead), for the next call of [`consume`](Self::consume). May wait for the entries.
+    pub fn consume_ahead(&self, range: Range<u64>, max_bytes: usize) {
+        self.consume_planned_ahead(self.plan_ahead(range, max_bytes));
     }
 
     /// Begins to load the entries that [`read`](Self::read) would return, and does not wait for them. May read
     /// their positions from the disk. Errors are left to that read. Does nothing while the disk budget is overdrawn, so that
     /// the read goes to the disk and pauses.
     pub fn read_ahead(&self, range: Range<u64>, max_bytes: usize) {
-        if !self.is_hot(range.start) && !self.shared.budget.is_overdrawn() {
-            prefetch(self.plan(range, max_bytes).unwrap_or_default(), &self.shared.read_ahead);
+        prefetch(self.plan_ahead(range, max_bytes), &self.shared.read_ahead);
+    }
+
+    fn plan_ahead(&self, range: Range<u64>, max_bytes: usize) -> Vec<Planned> {
+        if self.is_hot(range.start) || self.shared.budget.is_overdrawn() {
+            return Vec::new();
         }
+        self.plan(range, max_bytes).unwrap_or_default()
     }
 
     /// Reads entries from the disk, even those that are in memory, and verifies them: from `range.start` on, as many as

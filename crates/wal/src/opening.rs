@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::{Mutex, RwLock};
 
 use super::budget::Budget;
+use super::consume::Consumers;
 use super::corrupt_entries::CorruptEntries;
 use super::disk_pressure::{self, Gauge, is_out_of_space};
 use super::group::Group;
@@ -108,6 +109,7 @@ impl Wal {
         let shared = Shared {
             slots: SlotCache::new(options.index_bytes),
             read_ahead: ReadAhead::new(options.clock.clone()),
+            consumers: Consumers::new(&options),
             queue: Queue::new(options.clock.clone()),
             budget: Budget::new(options.clock.clone()),
             options,

@@ -25,6 +25,12 @@ pub struct Options {
     pub leader_cache_bytes: u64,
     /// The maximum memory for the positions of older entries of all groups together, in bytes.
     pub index_bytes: u64,
+    /// The maximum size of the pool into which consumers' entries are read from the files, in bytes. Entries are loaded
+    /// ahead only while half of it is free.
+    pub read_buffer_bytes: u64,
+    /// The average length of the runs of a consumer's read from which they may bypass the page cache, in bytes. Such
+    /// runs are read one after the other, so shorter ones would leave a disk with a high latency idle.
+    pub long_run_bytes: u64,
     /// The number of bytes waiting for the disk at which callers should pause. At four times this number
     /// appends are rejected with [`WalError::Busy`](super::WalError::Busy).
     pub queue_bytes: u64,
@@ -106,6 +112,8 @@ impl Default for Options {
             lag_cache_bytes: 64 * MIB,
             leader_cache_bytes: 0,
             index_bytes: 16 * MIB,
+            read_buffer_bytes: 32 * MIB,
+            long_run_bytes: 128 << 10,
             queue_bytes: 256 * MIB,
             relocation_bytes: 32 * MIB,
             open_segments: 128,
@@ -160,6 +168,8 @@ impl fmt::Debug for Options {
             .field("lag_cache_bytes", &self.lag_cache_bytes)
             .field("leader_cache_bytes", &self.leader_cache_bytes)
             .field("index_bytes", &self.index_bytes)
+            .field("read_buffer_bytes", &self.read_buffer_bytes)
+            .field("long_run_bytes", &self.long_run_bytes)
             .field("queue_bytes", &self.queue_bytes)
             .field("relocation_bytes", &self.relocation_bytes)
             .field("open_segments", &self.open_segments)

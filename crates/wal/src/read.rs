@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chronik_util::buffers;
 
-use super::disk::is_unreadable;
+use super::disk::{BufferPool, is_unreadable};
 use super::extent::Located;
 use super::file::WalFile;
 use super::frame::{FrameType, Header, header_len};
@@ -23,6 +23,8 @@ const MAX_GAP: u64 = 8 << 10;
 const MAX_GAPS: u64 = 128 << 10;
 /// The maximum number of bytes that are read into one buffer, unless a single entry is longer.
 const MAX_SPAN: u64 = 2 << 20;
+/// The allocator reuses smaller buffers by itself.
+const MIN_POOLED_BYTES: usize = 64 << 10;
 
 impl Located {
     /// The offset of its body.
@@ -39,6 +41,19 @@ impl Located {
         }
         let found = frame.first_chunk().and_then(|bytes| Header::decode(bytes, seed, self.offset));
         found.is_some_and(|found| Header { batch_start: 0, ..found } == expected)
+    }
+
+    /// Whether `frame` is this entry of `group`, intact, in a file with `seed`.
+    pub fn is_intact(&self, frame: &[u8], group: GroupId, seed: u32) -> bool {
+        let body_crc = frame.get(header_len(self.is_short)..).map(crc32c::crc32c);
+        body_crc.is_some_and(|crc| self.has_header(frame, group, seed, crc))
+    }
+
+    /// Returns the entry, whose verified frame begins at `start` in `bytes`.
+    pub fn entry_in(&self, bytes: &Bytes, start: usize) -> Entry {
+        let EntryHeader { id, kind, base, count, body_len } = self.header;
+        let body = start + header_len(self.is_short);
+        Entry { id, kind, count, base, body: bytes.slice(body..body + body_len as usize).into() }
     }
 
     /// The header of its frame, without the body's checksum.
@@ -83,6 +98,14 @@ impl Planned {
             Self::Cold(_, located) => located.header,
         }
     }
+
+    /// Its place, if it is read from a file.
+    pub fn located(&self) -> Option<&Located> {
+        match self {
+            Self::Hot(_) => None,
+            Self::Cold(_, located) => Some(located),
+        }
+    }
 }
 
 /// Why a read failed.
@@ -113,20 +136,23 @@ impl From<WalError> for Failed {
 /// How entries are read.
 #[derive(Clone, Copy)]
 pub enum Reading<'a> {
-    /// Through the page cache. The disk gets many requests before the first is awaited.
-    Cached(&'a ReadAhead),
+    /// Through the page cache. The disk gets many requests before the first is awaited. A consumer's buffers come
+    /// from the pool.
+    Cached(&'a ReadAhead, Option<&'a BufferPool>),
     /// Without displacing other pages from the cache.
     Once,
 }
 
 /// Entries that lie close together in one file.
-struct Run {
-    file: Arc<WalFile>,
+pub struct Run {
+    /// The file.
+    pub file: Arc<WalFile>,
     /// From the first byte of the first entry to the last byte of the last one.
-    bytes: Range<u64>,
+    pub bytes: Range<u64>,
     /// The bytes between the entries.
-    gaps: u64,
-    entries: Vec<Located>,
+    pub gaps: u64,
+    /// At least one, with consecutive indexes.
+    pub entries: Vec<Located>,
 }
 
 impl Run {
@@ -134,11 +160,13 @@ impl Run {
         Self { file, bytes: first.offset..first.end(), gaps: 0, entries: vec![first] }
     }
 
-    fn len(&self) -> usize {
+    /// Its length in the file.
+    pub fn len(&self) -> usize {
         (self.bytes.end - self.bytes.start) as usize
     }
 
-    fn place(&self) -> (&WalFile, Range<u64>) {
+    /// Its file and its bytes.
+    pub fn place(&self) -> (&WalFile, Range<u64>) {
         (&self.file, self.bytes.clone())
     }
 
@@ -182,9 +210,7 @@ impl Run {
     /// Checks that the buffer begins with these entries, intact, as [`Self::close_gaps`] leaves them.
     fn verify(&self, group: GroupId, buffer: &[u8]) -> Result<(), WalError> {
         self.frames().try_for_each(|(located, frame)| {
-            let frame = &buffer[frame];
-            let body_crc = frame.get(header_len(located.is_short)..).map(crc32c::crc32c);
-            let is_intact = body_crc.is_some_and(|crc| located.has_header(frame, group, self.file.seed, crc));
+            let is_intact = located.is_intact(&buffer[frame], group, self.file.seed);
             if is_intact { Ok(()) } else { Err(located.corrupt(group, &self.file)) }
         })
     }
@@ -197,9 +223,19 @@ pub fn fetch(group: GroupId, sources: Vec<Planned>, reading: Reading<'_>) -> Res
         return Ok(hot);
     }
     let mut entries = Vec::with_capacity(runs.iter().map(|run| run.entries.len()).sum::<usize>() + hot.len());
-    Reader { group, runs: &runs, reading, requested: 0 }.read(&mut entries)?;
+    read_runs(group, &runs, reading, &mut entries)?;
     entries.extend(hot);
     Ok(entries)
+}
+
+/// Reads the runs, and adds their entries to `out`.
+pub fn read_runs(
+    group: GroupId,
+    runs: &[Run],
+    reading: Reading<'_>,
+    out: &mut Vec<Entry>,
+) -> Result<(), Failed> {
+    Reader { group, runs, reading, requested: 0 }.read(out)
 }
 
 /// Begins to load the first of the planned entries, if they are on disk.
@@ -208,7 +244,7 @@ pub fn prefetch(sources: Vec<Planned>, read_ahead: &ReadAhead) {
 }
 
 /// Returns the runs on disk, and the entries in memory. Those are the newest of a log, so they follow all runs.
-fn split(sources: Vec<Planned>) -> (Vec<Run>, Vec<Entry>) {
+pub fn split(sources: Vec<Planned>) -> (Vec<Run>, Vec<Entry>) {
     let (mut runs, mut hot) = (Vec::<Run>::new(), Vec::new());
     for source in sources {
         match (source, runs.last_mut()) {
@@ -255,7 +291,7 @@ impl Reader<'_> {
     /// Returns the index after the runs that share a buffer with the one at `first`.
     fn end_of_buffer(&self, first: usize) -> usize {
         let (mut end, mut bytes) = (first + 1, self.runs[first].closed_len());
-        while let (Reading::Cached(_), Some(next)) = (self.reading, self.runs.get(end))
+        while let (Reading::Cached(..), Some(next)) = (self.reading, self.runs.get(end))
             && bytes + next.len() <= MAX_SPAN as usize
         {
             (end, bytes) = (end + 1, bytes + next.closed_len());
@@ -271,7 +307,7 @@ impl Reader<'_> {
         if runs.iter().any(|run| run.bytes.end > run.file.len()) {
             return Ok(None);
         }
-        let Reading::Cached(read_ahead) = self.reading else {
+        let Reading::Cached(read_ahead, pool) = self.reading else {
             let run = &runs[0];
             let read = unless_lost(run, run.file.read_once(run.len(), run.bytes.start))?;
             let Some(mut buffer) = read else { return Ok(None) };
@@ -282,7 +318,8 @@ impl Reader<'_> {
         let (_, needed) = runs.iter().fold((0, 0), |(filled, needed): (usize, usize), run| {
             (filled + run.closed_len(), needed.max(filled + run.len()))
         });
-        let (mut buffer, mut start) = (buffers::for_overwriting(needed), 0);
+        let pooled = pool.filter(|_| needed >= MIN_POOLED_BYTES).map(|pool| pool.take(needed));
+        let (mut buffer, mut start) = (pooled.unwrap_or_else(|| buffers::for_overwriting(needed).into()), 0);
         for (index, run) in indexes.zip(runs) {
             if index >= self.requested {
                 self.requested = index + read_ahead.request(self.runs[index..].iter().map(Run::place));
@@ -294,7 +331,7 @@ impl Reader<'_> {
             run.verify(self.group, &buffer[start..])?;
             start += run.closed_len();
         }
-        Ok(Some(buffers::share(buffer)))
+        Ok(Some(buffer.share()))
     }
 
     /// Reads each entry by itself, to find the one whose bytes are lost.
@@ -326,11 +363,7 @@ fn unless_lost<T>(run: &Run, read: io::Result<T>) -> Result<Option<T>, Failed> {
 fn slice(runs: &[Run], bytes: &Bytes, out: &mut Vec<Entry>) {
     let mut start = 0;
     for run in runs {
-        out.extend(run.frames().map(|(located, frame)| {
-            let EntryHeader { id, kind, base, count, body_len } = located.header;
-            let body = start + frame.start + header_len(located.is_short);
-            Entry { id, kind, count, base, body: bytes.slice(body..body + body_len as usize).into() }
-        }));
+        out.extend(run.frames().map(|(located, frame)| located.entry_in(bytes, start + frame.start)));
         start += run.closed_len();
     }
 }

@@ -81,6 +81,7 @@ impl Host {
                 queue_bytes: resources.wal_queue(),
                 cache_bytes: resources.wal_cache(),
                 lag_cache_bytes: resources.wal_lag_cache(),
+                read_buffer_bytes: resources.wal_read_buffers(),
                 relocation_bytes: resources.wal_relocation(),
                 open_segments: resources.descriptors / 8,
                 ..Options::default()
@@ -114,6 +115,8 @@ impl Host {
             threads: Threads::None,
             clock: Arc::new(TokioClock),
             salt: Arc::new(draw.clone()),
+            // Simulated logs are short, and must still be read directly and ahead.
+            long_run_bytes: 256,
             ..Options::default()
         };
         let new_id = Arc::new(move || Builder::from_random_bytes(draw()).into_uuid());

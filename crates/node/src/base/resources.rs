@@ -92,6 +92,11 @@ impl Resources {
         (self.memory / 8) as u64
     }
 
+    /// Bytes for the pool into which older records are read for consumers.
+    pub fn wal_read_buffers(self) -> u64 {
+        (self.memory / 32).clamp(16 * MIB, 128 * MIB) as u64
+    }
+
     /// Bytes for the buffers of the segments that are being written.
     pub fn wal_relocation(self) -> u64 {
         (self.memory / 128).clamp(4 * MIB, 256 * MIB) as u64

@@ -331,7 +331,10 @@ async fn read_entries(
         });
         // The disk loads the next entries while these are on their way to the reader.
         if let (Ok(()), Some(rest)) = (sender.send(read), rest) {
-            log.metered(activity, |log| log.read_ahead(rest, max_bytes));
+            log.metered(activity, |log| match reader {
+                Reader::Consumer { .. } => log.consume_ahead(rest, max_bytes),
+                Reader::Node => log.read_ahead(rest, max_bytes),
+            });
         }
     };
     let read = tokio::select! {

@@ -29,8 +29,8 @@ impl Disk for LocalDisk {
         Ok(Box::new(LocalFile(file)))
     }
 
-    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        Ok(Box::new(LocalFile(system::open_direct(path)?)))
+    fn open_direct(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
+        Ok(Box::new(LocalFile(system::open_direct(path, access >= Access::Write)?)))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {

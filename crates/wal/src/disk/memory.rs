@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -28,6 +28,7 @@ pub struct MemoryDisk {
     /// Whether the next sync fails.
     fails_to_sync: Arc<AtomicBool>,
     direct_alignment: Arc<Mutex<DirectAlignment>>,
+    direct_read_bytes: Arc<AtomicU64>,
     mounts: Arc<Mutex<Mounts>>,
 }
 
@@ -64,7 +65,7 @@ struct MemoryFile {
     /// Where it was opened.
     path: PathBuf,
     content: Inode,
-    /// The alignment of writes, if the file is open for direct I/O.
+    /// The alignment of reads and writes, if the file is open for direct I/O.
     alignment: Option<u64>,
 }
 
@@ -75,6 +76,11 @@ impl MemoryDisk {
     /// Sets the alignment that direct I/O needs until the next crash or kill; `None`: the disk has no direct I/O.
     pub fn set_direct_alignment(&self, alignment: Option<u64>) {
         self.direct_alignment.lock().0 = alignment;
+    }
+
+    /// The bytes that were read with direct I/O since the last crash or kill.
+    pub fn direct_read_bytes(&self) -> u64 {
+        self.direct_read_bytes.load(Ordering::Relaxed)
     }
 
     /// Returns the disk as it is after a crash of the machine at this moment. `keeps` decides about each part of what
@@ -259,8 +265,8 @@ impl Disk for MemoryDisk {
         Ok(Box::new(MemoryFile { disk: self.clone(), path: path.into(), content, alignment: None }))
     }
 
-    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        self.mounts.lock().check_name(path, true)?;
+    fn open_direct(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
+        self.mounts.lock().check_name(path, access > Access::Read)?;
         let alignment = Some(self.direct_alignment.lock().0.ok_or(io::ErrorKind::InvalidInput)?);
         Ok(Box::new(MemoryFile {
             disk: self.clone(),
@@ -369,7 +375,7 @@ impl MemoryFile {
         let Some(alignment) = self.alignment else { return Ok(()) };
         let place = offset | slice.len() as u64;
         // No error, because the caller's fallback would hide the mistake.
-        assert!((place | slice.as_ptr().addr() as u64).is_multiple_of(PAGE), "a direct write is not aligned");
+        assert!((place | slice.as_ptr().addr() as u64).is_multiple_of(PAGE), "direct I/O is not aligned");
         if place.is_multiple_of(alignment) { Ok(()) } else { Err(io::ErrorKind::InvalidInput.into()) }
     }
 
@@ -392,11 +398,13 @@ impl DiskFile for MemoryFile {
 
     fn read_at(&self, buf: &mut [u8], offset: u64) -> io::Result<usize> {
         self.disk.mounts.lock().check_file(&self.path, false)?;
-        self.content
-            .lock()
-            .read(buf, offset)
-            .inspect(|len| ThreadReads::count_read(*len))
-            .ok_or_else(unreadable)
+        self.check_alignment(buf, offset)?;
+        let len = self.content.lock().read(buf, offset).ok_or_else(unreadable)?;
+        ThreadReads::count_read(len);
+        if self.alignment.is_some() {
+            self.disk.direct_read_bytes.fetch_add(len as u64, Ordering::Relaxed);
+        }
+        Ok(len)
     }
 
     fn write_at(&self, slices: &[IoSlice<'_>], offset: u64) -> io::Result<usize> {

@@ -3,6 +3,7 @@
 //!
 //! Must never: be bypassed. Neither the WAL nor the identity of a node touches a file in another way, so both can be on any disk.
 
+mod buffer;
 mod content;
 mod local;
 mod memory;
@@ -17,6 +18,8 @@ use std::path::Path;
 
 use rustix::io::Errno;
 
+pub use buffer::Buffer;
+pub(crate) use buffer::BufferPool;
 pub use local::LocalDisk;
 pub use memory::MemoryDisk;
 pub use mounts::VolumeFault;
@@ -28,10 +31,10 @@ pub trait Disk: fmt::Debug + Send + Sync {
     /// Opens the file at `path`. Its name is durable once the directory has been synced.
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>>;
 
-    /// Opens an existing file for writes that bypass the page cache. Their offsets, lengths and memory must be aligned
-    /// to 4096 bytes; they fail with [`io::ErrorKind::InvalidInput`] if the disk needs more. Other handles of the file
-    /// read what was written, and their sync makes it durable.
-    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>>;
+    /// Opens an existing file either for reads or for writes that bypass the page cache. Their offsets, lengths and
+    /// memory must be aligned to 4096 bytes; they fail with [`io::ErrorKind::InvalidInput`] if the disk needs more.
+    /// Other handles of the file read what was written, and their sync makes it durable.
+    fn open_direct(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>>;
 
     /// What is at `path`; [`io::ErrorKind::NotFound`] if nothing is.
     fn metadata(&self, path: &Path) -> io::Result<Metadata>;
@@ -155,13 +158,20 @@ pub trait DiskFile: fmt::Debug + Send + Sync {
 
     /// Like [`read_exact_at`](Self::read_exact_at), into a new buffer of `len` bytes.
     fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
-        self.read_part_at(vec![0; len], 0..len, offset)
+        let mut buf = vec![0; len];
+        self.read_exact_at(&mut buf, offset).map(|()| buf)
     }
 
     /// Like [`read_exact_at`](Self::read_exact_at), into a part of `buf`. It owns the buffer, so that
     /// another thread can fill it without a copy.
-    fn read_part_at(&self, mut buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+    fn read_part_at(&self, mut buf: Buffer, part: Range<usize>, offset: u64) -> io::Result<Buffer> {
         self.read_exact_at(&mut buf[part], offset).map(|()| buf)
+    }
+
+    /// Like [`read_at`](Self::read_at), with a buffer that it owns. It suits direct I/O, where a read that has ended
+    /// within a page cannot be continued.
+    fn read_pages_at(&self, mut buf: Buffer, offset: u64) -> io::Result<(Buffer, usize)> {
+        self.read_at(&mut buf, offset).map(|len| (buf, len))
     }
 
     /// Like [`read_exact_at`](Self::read_exact_at), for bytes that no other reader needs soon: they do not

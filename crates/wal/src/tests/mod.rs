@@ -3,6 +3,7 @@
 mod basics;
 mod caching;
 mod concurrency;
+mod consumers;
 mod copies;
 mod corruption;
 mod crashes;

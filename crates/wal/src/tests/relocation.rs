@@ -366,11 +366,11 @@ fn a_read_that_was_planned_before_the_entries_moved_is_served_or_planned_again()
     };
     let expected = entry(1, 0, 1, &[0; 100]);
     assert_eq!(
-        fetch(1, plan_and_move(), Reading::Cached(&log.shared.read_ahead)).unwrap(),
+        fetch(1, plan_and_move(), Reading::Cached(&log.shared.read_ahead, None)).unwrap(),
         std::slice::from_ref(&expected),
         "the WAL file was open"
     );
-    let failed = fetch(1, plan_and_move(), Reading::Cached(&log.shared.read_ahead)).unwrap_err();
+    let failed = fetch(1, plan_and_move(), Reading::Cached(&log.shared.read_ahead, None)).unwrap_err();
     assert!(log.is_outdated(&failed), "the segment was not");
     assert_eq!(log.read(0..1, 1000).unwrap(), [expected]);
     fs::remove_file(&segments(dir.path())[0]).unwrap();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::SegmentVolume;
 use super::operations::Direction;
-use crate::disk::{Access, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads};
+use crate::disk::{Access, Buffer, Disk, DiskFile, DiskLock, DiskSpace, Metadata, ThreadReads};
 
 /// The disk of a WAL whose segments have a volume of their own.
 #[derive(Debug)]
@@ -67,8 +67,12 @@ impl Disk for GuardedDisk {
         Ok(self.guard(path, file?))
     }
 
-    fn open_direct(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
-        Ok(self.guard(path, self.change(path, |disk| disk.open_direct(path))?))
+    fn open_direct(&self, path: &Path, access: Access) -> io::Result<Box<dyn DiskFile>> {
+        let file = match access {
+            Access::Read => self.read(path, |disk, path| disk.open_direct(path, Access::Read)),
+            _ => self.change(path, |disk| disk.open_direct(path, access)),
+        };
+        Ok(self.guard(path, file?))
     }
 
     fn metadata(&self, path: &Path) -> io::Result<Metadata> {
@@ -155,8 +159,16 @@ impl DiskFile for GuardedFile {
         self.read_into(buf, move |file, buf| file.read_at(buf, offset))
     }
 
-    fn read_part_at(&self, buf: Vec<u8>, part: Range<usize>, offset: u64) -> io::Result<Vec<u8>> {
+    fn read_vec_at(&self, len: usize, offset: u64) -> io::Result<Vec<u8>> {
+        self.read(move |file| file.read_vec_at(len, offset))
+    }
+
+    fn read_part_at(&self, buf: Buffer, part: Range<usize>, offset: u64) -> io::Result<Buffer> {
         self.read(move |file| file.read_part_at(buf, part, offset))
+    }
+
+    fn read_pages_at(&self, buf: Buffer, offset: u64) -> io::Result<(Buffer, usize)> {
+        self.read(move |file| file.read_pages_at(buf, offset))
     }
 
     fn read_once_at(&self, buf: &mut [u8], offset: u64) -> io::Result<()> {

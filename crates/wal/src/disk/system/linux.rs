@@ -7,11 +7,13 @@ use std::path::Path;
 
 use memmap2::MmapMut;
 use nix::sys::resource::{UsageWho, getrusage};
+use parking_lot::Mutex;
 use rustix::fs::{Advice, FallocateFlags, Mode, OFlags, SeekFrom};
 use rustix::io::{Errno, ReadWriteFlags};
 
-pub fn open_direct(path: &Path) -> io::Result<File> {
-    Ok(rustix::fs::open(path, OFlags::WRONLY | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?.into())
+pub fn open_direct(path: &Path, writes: bool) -> io::Result<File> {
+    let access = if writes { OFlags::WRONLY } else { OFlags::RDONLY };
+    Ok(rustix::fs::open(path, access | OFlags::DIRECT | OFlags::CLOEXEC, Mode::empty())?.into())
 }
 
 /// The kernel counts the sectors that it requests for a thread, including its read-ahead.
@@ -59,7 +61,10 @@ pub fn disable_huge_pages() {
 
 /// Allocates the huge page at `start`, even if the process has disabled them.
 pub fn allocate_huge_page(map: &mut MmapMut, start: usize) -> io::Result<()> {
+    // The setting is that of the whole process, so another thread would restore the temporary value.
+    static SETTING: Mutex<()> = Mutex::new(());
     map.advise(memmap2::Advice::HugePage)?;
+    let _setting = SETTING.lock();
     let were_disabled = rustix::thread::transparent_huge_pages_are_disabled()?;
     rustix::thread::disable_transparent_huge_pages(false)?;
     map[start] = 1;

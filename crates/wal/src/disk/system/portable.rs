@@ -9,7 +9,7 @@ use std::path::Path;
 
 use memmap2::MmapMut;
 
-pub fn open_direct(_: &Path) -> io::Result<File> {
+pub fn open_direct(_: &Path, _writes: bool) -> io::Result<File> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
