@@ -15,6 +15,7 @@ use bytes::Bytes;
 use futures::future::OptionFuture;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
+use tokio::time::Instant;
 
 use super::Pipeline;
 use chronik_log::{BatchError, BatchSummary, Rules, prepare};
@@ -104,7 +105,7 @@ impl Preparing {
         batches: &mut VecDeque<Content>,
     ) -> Vec<Option<Prepared>> {
         if batches.iter().all(|batch| matches!(batch, Content::Prepared(_))) {
-            return run_job(batches);
+            return run_job(batches, Duration::default);
         }
         // One request of each connection waits for a worker, so that connections take turns.
         let first_of_connection = OptionFuture::from(conn.map(|conn| conn.awaits_worker.lock())).await;
@@ -112,7 +113,8 @@ impl Preparing {
         let _worker = self.workers.acquire().await;
         drop(first_of_connection);
         let (count, mut rest) = (batches.len(), std::mem::take(batches));
-        let Some((prepared, rest)) = blocking::run(move || (run_job(&mut rest), rest)).await else {
+        let job = move || (run_job(&mut rest, blocking::processor_time), rest);
+        let Some((prepared, rest)) = blocking::run(job).await else {
             return vec![None; count];
         };
         *batches = rest;
@@ -120,9 +122,10 @@ impl Preparing {
     }
 }
 
-fn run_job(batches: &mut VecDeque<Content>) -> Vec<Option<Prepared>> {
+/// Reading `processor_time` is a system call, so it is repeated only when the job may have used up its time.
+fn run_job(batches: &mut VecDeque<Content>, processor_time: impl Fn() -> Duration) -> Vec<Option<Prepared>> {
     let (mut results, mut bytes) = (Vec::new(), 0);
-    let deadline = blocking::processor_time() + MAX_JOB_TIME;
+    let (begun, deadline) = (Instant::now(), processor_time() + MAX_JOB_TIME);
     while let Some(batch) = batches.pop_front() {
         let prepared = match batch {
             Content::Raw(batch, rules) => prepare(batch, &rules),
@@ -130,7 +133,7 @@ fn run_job(batches: &mut VecDeque<Content>) -> Vec<Option<Prepared>> {
         };
         bytes += prepared.as_ref().map_or(0, |(batch, _)| batch.len());
         results.push(Some(prepared));
-        if bytes >= MAX_JOB_BYTES || blocking::processor_time() >= deadline {
+        if bytes >= MAX_JOB_BYTES || (begun.elapsed() >= MAX_JOB_TIME && processor_time() >= deadline) {
             break;
         }
     }
@@ -197,6 +200,25 @@ mod tests {
             assert!(prepared.iter().all(|batch| matches!(batch, Some(Ok(_)))));
             assert_eq!((prepared.len(), request.len()), (first_job, 8 - first_job));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_short_job_reads_its_cpu_time_once() {
+        let mut request = (0..30).map(|_| Content::Raw(batch(10), Rules::default())).collect();
+        let readings = std::cell::Cell::new(0);
+        let prepared = run_job(&mut request, || Duration::from_micros(readings.replace(readings.get() + 1)));
+        assert_eq!((prepared.len(), readings.get()), (30, 1));
+    }
+
+    #[test]
+    fn a_job_ends_when_it_has_used_its_cpu_time() {
+        let mut request = (0..30).map(|_| Content::Raw(batch(10), Rules::default())).collect();
+        let used = std::cell::Cell::new(Duration::ZERO);
+        let processor_time = || {
+            std::thread::sleep(MAX_JOB_TIME);
+            used.replace(used.get() + MAX_JOB_TIME / 2)
+        };
+        assert_eq!(run_job(&mut request, processor_time).len(), 2);
     }
 
     #[tokio::test]
