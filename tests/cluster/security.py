@@ -26,7 +26,7 @@ class Authority:
         if not self.directory.exists():
             self.directory.mkdir()
             own = ["-days", "2", "-subj", "/CN=test authority", "-keyout", "ca.key", "-out", "ca.pem"]
-            self.openssl("req", "-x509", *self.new_key, *own)
+            self.openssl("req", "-x509", *self.new_key, *own, "-addext", "keyUsage=critical,keyCertSign,cRLSign")
 
     @property
     def file(self):

@@ -1,7 +1,9 @@
 """How much a node reads from its files for the records that it delivers."""
 
+import mmap
 import os
 import pathlib
+import resource
 
 import checker
 import messages
@@ -65,11 +67,16 @@ def test_a_replay_reads_each_byte_once(node, max_bytes, partition_max_bytes):
 
 
 def has_direct_io(directory):
+    """Some file systems accept the flag, but read through the page cache."""
     try:
-        os.close(os.open(next(directory.glob("wal/*.wal")), os.O_RDONLY | os.O_DIRECT))
+        descriptor = os.open(next(directory.glob("wal/*.wal")), os.O_RDONLY | os.O_DIRECT)
+        with open(descriptor, "rb", buffering=0), mmap.mmap(-1, 4096) as page:
+            os.preadv(descriptor, [page], 0)
+            before = resource.getrusage(resource.RUSAGE_THREAD).ru_inblock
+            os.preadv(descriptor, [page], 0)
+            return resource.getrusage(resource.RUSAGE_THREAD).ru_inblock > before
     except OSError:
         return False
-    return True
 
 
 def test_a_single_replay_of_long_runs_does_not_fill_the_page_cache():

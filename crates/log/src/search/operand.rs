@@ -212,7 +212,8 @@ impl Number {
 
 /// Whether a text is a number with a plus sign or with commas, as in `+5`, `1,000` or `99,90`.
 fn is_formatted_number(text: &str) -> bool {
-    Number::parse(&text.strip_prefix('+').unwrap_or(text).replace(',', "")).is_some()
+    let text = text.strip_prefix('+').unwrap_or(text);
+    ["", "."].into_iter().any(|comma| Number::parse(&text.replace(',', comma)).is_some())
 }
 
 fn seconds(text: &str) -> Option<Number> {

@@ -87,9 +87,10 @@ impl Resources {
         (self.memory / 64).clamp(8 * MIB, 32 * MIB) as u64
     }
 
-    /// Bytes for further entries of the partitions whose consumers lag.
+    /// Bytes for further entries of the partitions whose consumers lag. They share an eighth of the memory with
+    /// [`Self::wal_read_buffers`].
     pub fn wal_lag_cache(self) -> u64 {
-        (self.memory / 8) as u64
+        ((self.memory / 8) as u64).saturating_sub(self.wal_read_buffers())
     }
 
     /// Bytes for the pool into which older records are read for consumers.
@@ -141,7 +142,8 @@ mod tests {
         // Decoded requests may take half of the request budget again, and fetch sessions a quarter.
         let all = request_budget * 7 / 4 + response_budget + state + small.waiting_batches();
         assert!(all < small.memory * 6 / 10, "{all}");
-        let wal = (small.wal_queue() + 2 * small.wal_cache() + small.wal_lag_cache()) as usize;
+        let caches = 2 * small.wal_cache() + small.wal_lag_cache() + small.wal_read_buffers();
+        let wal = (small.wal_queue() + caches) as usize;
         assert!(all + wal < small.memory * 9 / 10, "{wal}");
         assert!(all + wal + small.producer_state() < small.memory * 95 / 100);
 

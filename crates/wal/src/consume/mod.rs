@@ -29,6 +29,9 @@ use crate::read::{Planned, Reading, Run, read_runs, split};
 use crate::segment::is_sealed;
 use crate::{Entry, GroupId, GroupLog, Options, Wal};
 
+/// The most threads that load blocks ahead. No request waits for them, so nothing else limits them.
+const MAX_LOADS: usize = 8;
+
 /// What a WAL keeps between the reads of its consumers.
 pub struct Consumers {
     /// The memory of the blocks that are loaded ahead, and as far as it suffices, of all other reads.
@@ -48,6 +51,8 @@ struct State {
     histories: BTreeMap<GroupId, History>,
     /// The blocks that are loaded ahead, by their group and their last index, each with the time at which it expires.
     ahead: BTreeMap<(GroupId, u64), (Arc<Block>, Instant)>,
+    /// The threads that are loading such blocks.
+    loads: usize,
 }
 
 impl State {
@@ -136,9 +141,10 @@ impl GroupLog {
         let blocks: Vec<_> = runs.into_iter().take_while(|_| was_expected).map_while(prepare).collect();
         let mut state = consumers.state.lock();
         // The consumer may have returned already, and then reads these entries itself.
-        if !is_expected(&state) {
+        if blocks.is_empty() || !is_expected(&state) || state.loads >= MAX_LOADS {
             return;
         }
+        state.loads += 1;
         for block in &blocks {
             state.ahead.insert((group, block.indexes.end - 1), (block.clone(), now + ACTIVE_TIME));
         }
@@ -146,6 +152,7 @@ impl GroupLog {
         for block in blocks {
             block.load();
         }
+        consumers.state.lock().loads -= 1;
     }
 
     /// Whether these runs are read as blocks. The newest file is not, because direct reads would contend with the writer.
