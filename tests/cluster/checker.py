@@ -193,8 +193,9 @@ class Load:
         row = lambda record: (None if record[1] is None else record[1] - record[0], record[2] // 100_000)
         for partition, acknowledged in enumerate(self.acknowledged):
             where = {"topic": self.topic, "partition": partition, "producer": "load"}
-            for _, records in itertools.groupby(acknowledged, row):
-                sequences, offsets, began, ended = zip(*records)
+            # A retried batch can be acknowledged after later ones, so a row also needs consecutive sequences.
+            for _, records in itertools.groupby(enumerate(acknowledged), lambda it: (it[1][0] - it[0], row(it[1]))):
+                sequences, offsets, began, ended = zip(*(record for _, record in records))
                 values = [self.number(partition, sequence) for sequence in sequences]
                 history.add("load", "produce", began[0], ended[-1], **where, values=values, offset=offsets[0])
 

@@ -1,5 +1,6 @@
 """Whoever has a cluster can have it checked; and the check finds what is wrong."""
 
+import json
 import os
 import pathlib
 import subprocess
@@ -45,3 +46,10 @@ def test_a_wrong_offset_is_found_and_a_missing_one_is_not_guessed(cluster):
     for reported in ([0, 1, 2], [None, 1, 2], [0, None, 2]):
         with pytest.raises(AssertionError, match="Record 2 of t-0 was acknowledged at 2, and it is at 3"):
             judge_reports(cluster, reported, stored=[0, 1, 3])
+
+
+def test_an_acknowledgement_that_arrives_after_later_ones_keeps_its_offset(cluster, topic):
+    load, history = checker.Load(cluster, topic, 1), History()
+    load.acknowledged = [[(sequence, sequence, 0, 1) for sequence in (0, 2, 3, 1)]]
+    load.write_to(history)
+    assert [(it["offset"], it["values"]) for it in map(json.loads, history.lines)] == [(0, [0]), (2, [2, 3]), (1, [1])]
