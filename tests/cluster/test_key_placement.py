@@ -167,7 +167,7 @@ def test_tombstones_follow_an_earlier_producer_and_stop_if_a_few_keys_are_unexpl
         delete(cluster, topic)
     assert {value for (key, _), value in places(cluster, topic).items() if key in KEYS} == {None}
     send(cluster, topic, [{"key": "stray", "value": "v", "partition": partition} for partition in range(3)])
-    assert b"may miss its key" in delete(cluster, topic, code=USAGE).stderr
+    assert b"skips this check, and such keys remain" in delete(cluster, topic, code=USAGE).stderr
     assert b"may miss its key" in delete(cluster, topic, "--partitioner", "murmur2").stderr
 
 

@@ -300,7 +300,10 @@ impl<'a> Placement<'a> {
         };
         let others = found.other_partitions(key, self.topic.partition_count);
         if found.has_strays && self.chosen.is_none() {
-            let reason = format!("{STRAYS} Pass --partition N, or --partitioner {}", self.candidate_names());
+            let reason = format!(
+                "{STRAYS} Pass its partition with --partition N. With --partitioner {}, the command skips this check, and such keys remain",
+                self.candidate_names()
+            );
             return Err(Failure::unplaced(line.number, &reason));
         }
         if found.has_strays {
