@@ -86,6 +86,12 @@ debian_packages() { # [--all]
 }
 
 python_environment() {
+    local wanted found
+    wanted=$(cat ../.python-version) found=$(python3 -c 'import platform; print(platform.python_version())')
+    if ! printf '%s\n' "$wanted" "$found" | sort -VC; then
+        echo "The tests need Python $wanted, but python3 is $found. Install $wanted, and put it first on the PATH." >&2
+        exit 1
+    fi
     rm -rf .venv
     python3 -m venv .venv
     .venv/bin/pip install --quiet --disable-pip-version-check -r clients/requirements.txt
@@ -219,7 +225,7 @@ flock 9
 if [ "${1:-}" = python ]; then
     have_python
     install_missing
-    once .venv clients/requirements.txt -- python_environment
+    once .venv clients/requirements.txt ../.python-version -- python_environment
     exit
 fi
 if [ "${1:-}" = release ]; then
@@ -231,7 +237,7 @@ if [ "${1:-}" = kafka-suites ]; then
     kafka_suites
     exit
 fi
-once .venv clients/requirements.txt -- python_environment
+once .venv clients/requirements.txt ../.python-version -- python_environment
 once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- npm_packages
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
 once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
