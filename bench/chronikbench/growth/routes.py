@@ -79,6 +79,7 @@ REQUESTS = {
     "POST topics": new(topic="$new"),
     "DELETE topics/{topic}": new(o.topic),
     "PATCH topics/{topic}": new(o.topic, partitions=None),
+    "POST topics/{topic}/records/batches": Request(),
     "POST topics/{topic}/records/offsets": Request(),
     "POST topics/{topic}/records/partitioning": Request(),
     "POST topics/{topic}/records/read": Request(),

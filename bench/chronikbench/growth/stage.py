@@ -61,6 +61,11 @@ def chunks(count: int, length: int) -> Iterator[range]:
     return (range(start, min(start + length, count)) for start in range(0, count, length))
 
 
+def cpu_seconds_of(nodes: Iterable[Any]) -> float:
+    """Reads the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
+    return sum(time.clock_gettime(~node.process.pid << 3 | 2) for node in nodes)
+
+
 def acl(principal: str, kind: str, name: str, operation: str = "read") -> Message:
     entry = {"principal": principal, "host": "*", "permission": "allow", "operation": operation}
     return entry | {"resource_type": kind, "name": name, "pattern_type": "literal"}
@@ -181,8 +186,8 @@ class Stage:
         self.kafka("OffsetCommit", group_id=group, topics=[self.named(topic) | {"partitions": offsets}])
 
     def cpu_seconds(self) -> float:
-        """Of the four nodes, from the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
-        return sum(time.clock_gettime(~node.process.pid << 3 | 2) for node in self.cluster.nodes)
+        """Of the four nodes."""
+        return cpu_seconds_of(self.cluster.nodes)
 
     @property
     def new(self) -> str:
