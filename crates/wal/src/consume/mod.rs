@@ -33,7 +33,7 @@ use crate::segment::is_sealed;
 use crate::{Entry, GroupId, GroupLog, Options, Wal};
 
 /// The most threads that load blocks ahead. No request waits for them, so nothing else limits them.
-const MAX_LOADS: usize = 8;
+pub const MAX_LOADS: usize = 8;
 /// How long a group's consumers get no stream after one has failed. Its client has lost its connection, and a complete read
 /// gives it the entries before the fault, and then an error.
 const STREAM_SUSPENSION: Duration = Duration::from_mins(1);

@@ -83,6 +83,12 @@ impl MemoryDisk {
         self.direct_read_bytes.load(Ordering::Relaxed)
     }
 
+    /// No file opens for direct I/O until the result is dropped.
+    #[cfg(test)]
+    pub(crate) fn stall_direct_io(&self) -> impl Sized {
+        self.direct_alignment.lock()
+    }
+
     /// Returns the disk as it is after a crash of the machine at this moment. `keeps` decides about each part of what
     /// was not synced.
     ///

@@ -3,13 +3,14 @@
 use std::io::IoSlice;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::support::*;
+use crate::consume::MAX_LOADS;
 use crate::disk::{Access, MemoryDisk, Traffic};
 use crate::file::PAGE;
 use crate::{
@@ -190,6 +191,39 @@ fn without_spare_memory_nothing_is_loaded_ahead() {
     sealed.consume(STEP..2 * STEP);
     assert_eq!(sealed.load_ahead(2 * STEP), Traffic::default());
     assert_eq!(sealed.disk.direct_read_bytes() / FETCH as u64, 2);
+}
+
+#[test]
+fn a_stalled_disk_holds_a_limited_number_of_the_threads_that_load_ahead() {
+    let disk = MemoryDisk::default();
+    let clock = Arc::new(ManualClock(Mutex::new(Instant::now())));
+    let options = Options {
+        disk: Arc::new(disk.clone()),
+        clock,
+        threads: Threads::Writer,
+        ..Options::with_file_size(8 << 20)
+    };
+    let (open, groups) = (|| Wal::open(Path::new("/wal"), options.clone()).unwrap().0, 0..=MAX_LOADS as u64);
+    let wal = open();
+    groups.clone().for_each(|group| append(&wal.group(group), expected(0..3 * STEP)));
+    wal.close().unwrap();
+    drop(wal);
+    let wal = open();
+    for (group, from) in groups.clone().flat_map(|group| [(group, 0), (group, STEP)]) {
+        complete(&wal.group(group), from..3 * STEP, FETCH).unwrap();
+    }
+
+    let (sender, requests) = mpsc::channel();
+    std::thread::scope(|scope| {
+        let _stall = disk.stall_direct_io();
+        for log in groups.map(|group| wal.group(group)) {
+            let (load, sender) =
+                (|log: &GroupLog| log.consume_ahead(2 * STEP..3 * STEP, FETCH), sender.clone());
+            scope.spawn(move || sender.send(log.metered(Activity::Replay, load).1.traffic.requests));
+        }
+        assert_eq!(requests.recv_timeout(Duration::from_mins(1)), Ok(0));
+    });
+    assert_eq!(requests.try_iter().collect::<Vec<_>>(), [1; MAX_LOADS]);
 }
 
 #[test]
