@@ -169,4 +169,8 @@ def test_a_response_ends_before_a_corrupt_byte_and_the_next_one_has_the_records_
     with wire.Connection(interleaved.address, timeout=60) as connection:
         batches = [batch for _, _, batch in wire.whole_batches(connection.fetch(TOPIC, 0, 0).records)]
         assert [streamed_value(offset) in batch for offset, batch in enumerate(batches)] == [True] * corrupt
-        assert connection.fetch(TOPIC, 0, corrupt).error == KAFKA_STORAGE_ERROR
+        assert [connection.fetch(TOPIC, 0, corrupt).error for _ in range(10)] == [KAFKA_STORAGE_ERROR] * 10
+    # The node's interval for such warnings may end between two fetches.
+    warnings = [line for line in interleaved.log.read_text().splitlines() if f"cannot read offset {corrupt}:" in line]
+    assert len(warnings) in (1, 2)
+    assert f"{TOPIC}-0" in warnings[0]

@@ -83,7 +83,8 @@ pub enum WalError {
     },
     /// Corruption found by a read. Nothing of the entry is served.
     #[error(
-        "group {group}: entry {index} is damaged in {file} at byte {offset}; rebuild the group from its peers"
+        "group {group}: entry {index} is damaged in {file} at byte {offset}. Intact replicas on other nodes rebuild it. \
+         If there are none, restore the file or the topic from a backup"
     )]
     Corrupt {
         /// The group.

@@ -255,6 +255,11 @@ pub(super) fn about_partitions(
         (Severity::Warning, "starting from snapshots: clients wait and retry")
     } else if leaderless.len() == unled.len() {
         (Severity::Warning, "electing a leader: clients wait and retry")
+    } else if with_state(PartitionState::Leaderless).all(|p| is_on_damaged_node(snapshot, p)) {
+        (
+            Severity::Critical,
+            "without a leader, although no node with a replica is down: see damaged_replicas",
+        )
     } else {
         (Severity::Critical, "without a leader: unavailable until a majority of the replicas is up")
     };
@@ -284,6 +289,12 @@ pub(super) fn about_partitions(
         |n| format!("{n} with an out-of-sync replica"),
         "partition list --state under_replicated",
     );
+}
+
+/// Whether all nodes of the partition are up, and one of them reports damaged replicas.
+fn is_on_damaged_node(snapshot: &ClusterSnapshot, view: &PartitionView) -> bool {
+    let has_damage = |node| snapshot.reports.get(node).is_some_and(|known| known.node.damaged > 0);
+    view.replicas.iter().all(|node| snapshot.alive.contains(node)) && view.replicas.iter().any(has_damage)
 }
 
 /// Whether the partition recovers from snapshots, and all nodes that it needs for that are up.

@@ -98,6 +98,18 @@ fn a_dead_node_leaves_its_partitions_leaderless_and_the_others_under_replicated(
 }
 
 #[test]
+fn a_leaderless_partition_whose_nodes_are_up_points_to_their_damage() {
+    let message = |mut snapshot: ClusterSnapshot| {
+        snapshot.leaderships.remove(&groups(&snapshot.image)[2]);
+        change_node_report(&mut snapshot, 2, |node| node.damaged = 1);
+        let findings = report(&snapshot).findings;
+        findings.into_iter().find(|it| it.code.as_str() == "leaderless_partitions").unwrap().message
+    };
+    assert!(message(cluster_snapshot()).ends_with("see damaged_replicas"));
+    assert!(message(without_node_3()).ends_with("until a majority of the replicas is up"));
+}
+
+#[test]
 fn below_min_insync_replicas_is_worse_than_under_replicated() {
     let mut snapshot = cluster_snapshot();
     let group = groups(&snapshot.image)[0];

@@ -3,12 +3,16 @@
 //! Must never: return an offset, the end of an epoch or `OFFSET_OUT_OF_RANGE` unless a leader has confirmed its
 //! leadership since the request arrived.
 
+use std::collections::BTreeSet;
+use std::fmt;
 use std::future::ready;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kafka_protocol::error::ResponseError;
 use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
 use tracing::warn;
 use uuid::Uuid;
 
@@ -36,6 +40,8 @@ pub struct ForwardedLookup {
     #[serde(default)]
     read_committed: bool,
 }
+
+const FAILURE_LOG_INTERVAL: Duration = Duration::from_mins(1);
 
 /// There is no such offset.
 const NOTHING: FoundOffset = FoundOffset { timestamp: -1, offset: -1, leader_epoch: -1 };
@@ -112,13 +118,30 @@ impl Records {
                 let has_more = slice.offsets.end.max(request.offset) < readable;
                 ReadOutcome { has_more, ..outcome(slice) }
             }
-            Err(e) => read_failure(&partition, request.offset, &e),
+            Err(ReadError::OutOfRange { log_start_offset, high_watermark, .. }) => {
+                out_of_range(&partition, request.offset, log_start_offset, high_watermark)
+            }
+            Err(e) => {
+                self.log_failure(group, format_args!("cannot read offset {}: {e}", request.offset));
+                ReadOutcome::failed(ResponseError::KafkaStorageError)
+            }
         };
         if read.error.is_none() && read.records.is_empty() && !read.has_more && self.is_cut_off(&partition) {
             // A consumer that waited here for more records would wait in vain.
             return self.redirect(group, ResponseError::NotLeaderOrFollower);
         }
         read
+    }
+
+    /// Logs one failure of a partition in each [`FAILURE_LOG_INTERVAL`], because clients retry many times a second.
+    fn log_failure(&self, group: GroupId, failure: fmt::Arguments<'_>) {
+        let (since, groups) = &mut *self.logged_failures.lock();
+        if since.elapsed() >= FAILURE_LOG_INTERVAL {
+            (*since, *groups) = (Instant::now(), BTreeSet::new());
+        }
+        if groups.insert(group) {
+            warn!(partition = self.context.metadata.image().name_of(group), "{failure}");
+        }
     }
 
     fn redirect(&self, group: GroupId, error: ResponseError) -> ReadOutcome {
@@ -280,7 +303,7 @@ impl Records {
             }
             Ok(_) => Ok(NOTHING),
             Err(e) => {
-                warn!(group, "cannot look up an offset: {e}");
+                self.log_failure(group, format_args!("cannot look up an offset: {e}"));
                 Err(ResponseError::KafkaStorageError)
             }
         }
@@ -376,31 +399,21 @@ fn outcome(slice: Slice) -> ReadOutcome {
     }
 }
 
-fn read_failure(partition: &LivePartition, offset: i64, e: &ReadError) -> ReadOutcome {
-    match e {
-        // A follower, or a leader that is just taking over, may not know yet how much is committed. An error would send the
-        // consumer to another offset, so it waits unless the leader confirms the error: see `is_ahead`.
-        ReadError::OutOfRange { log_start_offset, high_watermark, .. }
-            if offset > *high_watermark && partition.ready_term().is_none() =>
-        {
-            ReadOutcome {
-                high_watermark: *high_watermark,
-                last_stable_offset: partition.last_stable_offset().min(*high_watermark),
-                log_start_offset: *log_start_offset,
-                ..ReadOutcome::default()
-            }
-        }
-        ReadError::OutOfRange { log_start_offset, high_watermark, .. } => ReadOutcome {
-            error: Some(ResponseError::OffsetOutOfRange),
-            high_watermark: *high_watermark,
-            last_stable_offset: partition.last_stable_offset().min(*high_watermark),
-            log_start_offset: *log_start_offset,
-            ..ReadOutcome::default()
-        },
-        ReadError::Unavailable(_) | ReadError::Wal(_) | ReadError::Remote(_) => {
-            warn!(group = partition.id(), offset, "cannot read: {e}");
-            ReadOutcome::failed(ResponseError::KafkaStorageError)
-        }
+fn out_of_range(
+    partition: &LivePartition,
+    offset: i64,
+    log_start_offset: i64,
+    high_watermark: i64,
+) -> ReadOutcome {
+    // A follower, or a leader that is just taking over, may not know yet how much is committed. An error would send the
+    // consumer to another offset, so it waits unless the leader confirms the error: see `is_ahead`.
+    let may_lag = offset > high_watermark && partition.ready_term().is_none();
+    ReadOutcome {
+        error: (!may_lag).then_some(ResponseError::OffsetOutOfRange),
+        high_watermark,
+        last_stable_offset: partition.last_stable_offset().min(high_watermark),
+        log_start_offset,
+        ..ReadOutcome::default()
     }
 }
 

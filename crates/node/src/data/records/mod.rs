@@ -23,7 +23,7 @@ mod submission;
 mod undeletion;
 mod waiting;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,6 +49,8 @@ pub struct Records {
     registrar: Arc<Registrar>,
     waiting: WaitingBatches,
     forwarded_bytes: Mutex<BTreeMap<(GroupId, i32), u64>>,
+    /// The start of the present interval, and the partitions of which a failed read was logged in it.
+    logged_failures: Mutex<(Instant, BTreeSet<GroupId>)>,
 }
 
 impl Records {
@@ -64,6 +66,7 @@ impl Records {
             registrar,
             waiting: WaitingBatches::default(),
             forwarded_bytes: Mutex::default(),
+            logged_failures: Mutex::new((Instant::now(), BTreeSet::new())),
         }
     }
 
