@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::ErrorCode::{ChangedSince, InvalidRequest, NothingCommitted, UnknownGroup};
+use chronik_admin_types::ErrorCode::{ChangedSince, InvalidRequest, NothingCommitted};
 use chronik_admin_types::v1::{
     ChangedValue, CopyOffsetsRequest, GroupAnswer, OffsetChange, OffsetsReport, UndoResult,
 };
@@ -68,15 +68,16 @@ impl ConsumerGroups {
         topics: Option<&[String]>,
         caller: &Caller,
     ) -> Result<Option<GroupReport>, ServiceError> {
-        match self.group_report(group, caller).await {
-            Ok(mut report) => {
+        match self.find_group(group, Timeouts::DEFAULT).await? {
+            Some(report) => {
+                let mut report = visible::for_caller(report, caller);
                 require_empty(&report)?;
                 self.add_start_offsets(&mut report, topics).await?;
                 Ok(Some(report))
             }
-            Err(error) if error.code != UnknownGroup => Err(error),
-            Err(_) if may_create && !group.is_empty() => Ok(None),
-            Err(error) => {
+            None if may_create && !group.is_empty() => Ok(None),
+            None => {
+                let error = self.unknown_group(group, caller).await;
                 let remedy = format!("{}; to create the group, name its topics with --topic", error.remedy);
                 Err(ServiceError { remedy, ..error })
             }

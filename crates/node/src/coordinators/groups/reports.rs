@@ -206,8 +206,9 @@ impl ConsumerGroups {
     }
 
     pub(super) async fn unknown_group(&self, group: &str, caller: &Caller) -> ServiceError {
-        let known = self.list_groups().await;
-        let mut names: Vec<&str> = known.groups.iter().map(|g| g.group.as_str()).collect();
+        let (known, _missing_nodes) = self.coordinator_reports().await;
+        let mut names: Vec<&str> = known.iter().map(|(_, report)| report.group.as_str()).collect();
+        names.sort_unstable();
         names.retain(|name| caller.sees_group(name));
         let detail = format!("group '{}' does not exist", shortened(group));
         unknown(UnknownGroup, detail, nearest(group, &names), "chronikctl group list")

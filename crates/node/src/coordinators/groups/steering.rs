@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chronik_admin_types::ErrorCode::{
     ClassicGroup, GroupChanged, GroupPaused, InvalidRequest, NotAShareGroup, NotStuck, NothingCommitted,
-    NothingToSkip, OffsetMoved, StreamsGroup, UnknownGroup, UnstableOffsets, UnsteerableClient,
+    NothingToSkip, OffsetMoved, StreamsGroup, UnstableOffsets, UnsteerableClient,
 };
 use chronik_admin_types::v1::{
     GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest, ResetOffsetsRequest,
@@ -16,11 +16,11 @@ use chronik_coordinator::{GroupReport, LiveOffset, SteeringError};
 use chronik_history::Consequences;
 use serde::{Deserialize, Serialize};
 
-use super::ConsumerGroups;
 use super::offsets::stuck_on;
 use super::queries::{UNTIL_READY, no_coordinator};
 use super::requests::Steer;
 use super::reset::selection;
+use super::{ConsumerGroups, visible};
 use crate::base::caller::Caller;
 use crate::base::errors::{
     ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
@@ -129,17 +129,13 @@ impl ConsumerGroups {
         caller: &Caller,
         consequences: &Consequences,
     ) -> Result<OffsetsReport, ServiceError> {
-        let report = match self.group_report(&group, caller).await {
-            Err(error) if error.code == UnknownGroup => {
-                return self.reset_offsets(group, request, caller, consequences).await;
-            }
-            Ok(report) if report.is_share_group && report.members.is_empty() => {
-                return self.reset_offsets(group, request, caller, consequences).await;
-            }
-            Ok(report) if report.is_share_group => {
+        let found = self.find_group(&group, Timeouts::DEFAULT).await?;
+        let report = match found.map(|report| visible::for_caller(report, caller)) {
+            Some(report) if !report.is_share_group => report,
+            Some(report) if !report.members.is_empty() => {
                 return self.reset_running_shares(report, request, caller).await;
             }
-            found => found?,
+            _ => return self.reset_offsets(group, request, caller, consequences).await,
         };
         check_offsets_can_change(&report)?;
         let changes = self.plan_reset(&report, &request, caller).await?;

@@ -243,7 +243,7 @@ fn select(image: &MetadataImage, filters: &[Filter]) -> Result<Vec<Vec<Binding>>
     if filters.len() > MAX_CHANGES {
         return Err(too_many());
     }
-    let index = FilterIndex::new(image.acls().iter());
+    let index = FilterIndex::new(image.acls().iter(), filters.len());
     let mut remaining = MAX_CHANGES;
     let mut selected = Vec::with_capacity(filters.len());
     for filter in filters {
