@@ -14,6 +14,7 @@ use crate::{Inconclusive, scalars};
 
 /// The longest output, in bytes. A few bytes of payload can repeat the schema's names millions of times.
 const MAX_BYTES: usize = 32 << 20;
+const USUAL_BYTES: usize = 512;
 /// How deeply arrays and objects may nest. This also limits the recursion of the callers.
 pub(crate) const MAX_DEPTH: usize = 64;
 
@@ -35,7 +36,8 @@ pub(crate) struct JsonText {
 }
 
 pub(crate) struct Json {
-    text: String,
+    /// UTF-8, in the form to which `serde_json` can append.
+    text: Vec<u8>,
     /// The size of the values that later entries of maps have replaced. It counts towards the limit, which then bounds the time.
     replaced: usize,
     depth: usize,
@@ -46,14 +48,14 @@ pub(crate) struct Json {
 
 impl Json {
     pub fn new(purpose: Purpose) -> Self {
-        Self { text: String::new(), replaced: 0, depth: 0, purpose, is_invalid: false }
+        Self { text: Vec::with_capacity(USUAL_BYTES), replaced: 0, depth: 0, purpose, is_invalid: false }
     }
 
     /// Writes a number that floating point may not hold. For output, it is a string.
     pub fn exact(&mut self, number: &str) -> Outcome {
         match self.purpose {
             Purpose::Output => self.scalar(number),
-            Purpose::Search => self.append(number),
+            Purpose::Search => self.append(number.as_bytes()),
         }
     }
 
@@ -69,7 +71,9 @@ impl Json {
 
     /// Writes a string, a number, a boolean or null.
     pub fn scalar(&mut self, value: impl Serialize) -> Outcome {
-        self.append(&serde_json::to_string(&value)?)
+        self.separate();
+        serde_json::to_writer(&mut self.text, &value)?;
+        self.check_size(0)
     }
 
     /// JSON has no numbers for NaN and the infinities.
@@ -87,16 +91,16 @@ impl Json {
     }
 
     pub fn array(&mut self, items: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
-        self.open("[")?;
+        self.open(b"[")?;
         items(self)?;
-        self.close(']');
+        self.close(b']');
         Ok(())
     }
 
     pub fn object(&mut self, fields: impl FnOnce(&mut Self) -> Outcome) -> Outcome {
-        self.open("{")?;
+        self.open(b"{")?;
         fields(self)?;
-        self.close('}');
+        self.close(b'}');
         Ok(())
     }
 
@@ -112,7 +116,8 @@ impl Json {
             }
             let values = json.text.split_off(first);
             ranges.into_iter().try_for_each(|(key, range)| {
-                json.key(&scalars::map_key(key))?.append(values[range].trim_start_matches(','))
+                let value = &values[range];
+                json.key(&scalars::map_key(key))?.append(value.strip_prefix(b",").unwrap_or(value))
             })
         })
     }
@@ -120,7 +125,7 @@ impl Json {
     /// Begins a field of an object.
     pub fn key(&mut self, name: &str) -> Result<&mut Self> {
         self.scalar(name)?;
-        self.text.push(':');
+        self.text.push(b':');
         Ok(self)
     }
 
@@ -129,35 +134,35 @@ impl Json {
         let text = str::from_utf8(payload)?;
         serde_json::from_str::<IgnoredAny>(text)?;
         let (mut in_string, mut is_escaped) = (false, false);
-        for letter in text.chars() {
-            match letter {
+        for &byte in payload {
+            match byte {
                 _ if is_escaped => is_escaped = false,
-                '\\' => is_escaped = true,
-                '"' => in_string = !in_string,
+                b'\\' => is_escaped = true,
+                b'"' => in_string = !in_string,
                 _ if in_string => {}
-                '[' | '{' => self.descend()?,
-                ']' | '}' => self.depth -= 1,
-                _ if letter.is_ascii_whitespace() => continue,
+                b'[' | b'{' => self.descend()?,
+                b']' | b'}' => self.depth -= 1,
+                _ if byte.is_ascii_whitespace() => continue,
                 _ => {}
             }
-            self.text.push(letter);
+            self.text.push(byte);
         }
         Ok(())
     }
 
     pub fn finish(self) -> Result<JsonText> {
         Ok(JsonText {
-            data: RawValue::from_string(visible(&self.text).into_owned())?,
+            data: RawValue::from_string(visible(str::from_utf8(&self.text)?).into_owned())?,
             is_invalid: self.is_invalid,
         })
     }
 
-    fn open(&mut self, bracket: &str) -> Outcome {
+    fn open(&mut self, bracket: &[u8]) -> Outcome {
         self.descend()?;
         self.append(bracket)
     }
 
-    fn close(&mut self, bracket: char) {
+    fn close(&mut self, bracket: u8) {
         self.depth -= 1;
         self.text.push(bracket);
     }
@@ -170,14 +175,23 @@ impl Json {
         Ok(())
     }
 
-    fn append(&mut self, token: &str) -> Outcome {
-        if self.text.len() + self.replaced + token.len() > MAX_BYTES {
+    fn append(&mut self, token: &[u8]) -> Outcome {
+        self.check_size(token.len())?;
+        self.separate();
+        self.text.extend_from_slice(token);
+        Ok(())
+    }
+
+    fn separate(&mut self) {
+        if !matches!(self.text.last(), None | Some(b'[' | b'{' | b':')) {
+            self.text.push(b',');
+        }
+    }
+
+    fn check_size(&self, further_bytes: usize) -> Outcome {
+        if self.text.len() + self.replaced + further_bytes > MAX_BYTES {
             bail!(Inconclusive(format!("as JSON it is larger than {} MiB", MAX_BYTES >> 20)));
         }
-        if !self.text.is_empty() && !self.text.ends_with(['[', '{', ':']) {
-            self.text.push(',');
-        }
-        self.text.push_str(token);
         Ok(())
     }
 }

@@ -8,6 +8,7 @@
 
 use std::borrow::Cow;
 use std::fmt::{Arguments, Write};
+use std::sync::OnceLock;
 
 use icu_properties::CodePointMapData;
 use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
@@ -79,7 +80,8 @@ pub fn shortened(text: &str, max: usize) -> &str {
 
 fn escaped(text: &str, shown: impl Fn(char) -> bool) -> Cow<'_, str> {
     // Without an early exit, the loop is vectorized.
-    let is_printable_ascii = text.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    let is_printable_ascii =
+        text.bytes().fold(0, |most, byte| byte.wrapping_sub(b' ').max(most)) <= b'~' - b' ';
     if is_printable_ascii || text.chars().all(&shown) {
         return text.into();
     }
@@ -105,12 +107,24 @@ fn escaped(text: &str, shown: impl Fn(char) -> bool) -> Cow<'_, str> {
 /// Whether a character is visible and does nothing else: it is no control or format character, no separator other than the
 /// space, and is assigned.
 fn is_visible(letter: char) -> bool {
-    const INVISIBLE: GeneralCategoryGroup =
-        GeneralCategoryGroup::Other.union(GeneralCategoryGroup::Separator);
+    /// The results for each 256 characters of the Basic Multilingual Plane. ICU's compact table is slow for Asian scripts.
+    static BLOCKS: [OnceLock<[bool; 256]>; 256] = [const { OnceLock::new() }; 256];
     if letter.is_ascii() {
         return !letter.is_ascii_control();
     }
-    !INVISIBLE.contains(CodePointMapData::<GeneralCategory>::new().get(letter))
+    let (first, index) = (letter as u32 & !0xff, letter as usize & 0xff);
+    match BLOCKS.get(letter as usize >> 8) {
+        Some(block) => {
+            block.get_or_init(|| std::array::from_fn(|at| has_visible_category(first + at as u32)))[index]
+        }
+        None => has_visible_category(letter.into()),
+    }
+}
+
+fn has_visible_category(code_point: u32) -> bool {
+    const INVISIBLE: GeneralCategoryGroup =
+        GeneralCategoryGroup::Other.union(GeneralCategoryGroup::Separator);
+    !INVISIBLE.contains(CodePointMapData::<GeneralCategory>::new().get32(code_point))
 }
 
 #[cfg(test)]
@@ -128,6 +142,14 @@ mod tests {
             "🦀",
         ] {
             assert!(matches!(visible(text), Cow::Borrowed(same) if same == text), "{text}");
+        }
+    }
+
+    #[test]
+    fn the_shortcuts_agree_with_the_category_of_every_character() {
+        for letter in '\0'..=char::MAX {
+            let is_kept = matches!(visible(letter.encode_utf8(&mut [0; 4])), Cow::Borrowed(_));
+            assert_eq!(is_kept, letter == ' ' || has_visible_category(letter.into()), "{letter:?}");
         }
     }
 

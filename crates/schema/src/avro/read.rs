@@ -34,7 +34,11 @@ impl<'a> Reader<'a> {
             Type::Long(meaning) => number(self.long()?, *meaning, json),
             Type::Float => json.float(f32::from_le_bytes(self.array()?)),
             Type::Double => json.float(f64::from_le_bytes(self.array()?)),
-            Type::String => json.scalar(String::from_utf8_lossy(self.bytes()?)),
+            Type::String => {
+                let bytes = self.bytes()?;
+                // The lossy conversion checks one byte at a time.
+                json.scalar(str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Into::into))
+            }
             Type::Bytes(meaning) => binary(self.bytes()?, *meaning, json),
             Type::Array(items) => json.array(|json| {
                 let mut remaining = 0;
