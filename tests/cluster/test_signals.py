@@ -141,6 +141,8 @@ class Proxy(http.server.ThreadingHTTPServer):
         self.node, self.holds, self.responses = node, holds, responses or {}
         self.held, self.released = threading.Event(), threading.Event()
         self.url, self.drops_held = f"http://127.0.0.1:{self.server_port}", False
+        self.loses = lambda _: False  # whether the response for a path is dropped after the node has sent it
+        self.transferred = 0  # bytes in the bodies of requests and responses
         threading.Thread(target=self.serve_forever, args=(0.01,)).start()
 
     def __exit__(self, *_):
@@ -152,21 +154,25 @@ class Proxy(http.server.ThreadingHTTPServer):
 class Forwarder(http.server.BaseHTTPRequestHandler):
     def forward(self):
         request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.server.holds(f"{self.command} {self.path} {request.decode()}"):
+        if self.server.holds(f"{self.command} {self.path} {request.decode(errors="replace")}"):
             self.server.held.set()
             self.server.released.wait()
             if self.command == "GET" or self.server.drops_held:
                 return
         if self.path in self.server.responses:
             status, content = self.server.responses[self.path]
-            body = json.dumps(content).encode()
+            media_type, body = "application/json", json.dumps(content).encode()
         else:
             with contextlib.closing(http.client.HTTPConnection(self.server.node.at("admin"), timeout=SECONDS)) as connection:
                 connection.request(self.command, self.path, request, dict(self.headers))
                 response = connection.getresponse()
-                status, body = response.status, response.read()
+                status, media_type, body = response.status, response.getheader("Content-Type", ""), response.read()
+        if self.server.loses(self.path):
+            return
         with contextlib.suppress(ConnectionError):
+            self.server.transferred += len(request) + len(body)
             self.send_response(status)
+            self.send_header("Content-Type", media_type)
             self.end_headers()
             self.wfile.write(body)
 

@@ -191,6 +191,9 @@ REQUESTS = {
         ("topics/$.@", {"partitions": 2}),
     ],
     "GET topics/{topic}/clients": ["topics/$.@/clients", "topics/dlq.$/clients"],
+    "POST topics/{topic}/records/batches": [
+        ("topics/$.@/records/batches", {"batches": [{"partition": 0, "records": [{"value": "new"}]}]})
+    ],
     "POST topics/{topic}/records/offsets": [("topics/$.@/records/offsets", {})],
     "POST topics/{topic}/records/partitioning": [("topics/$.@/records/partitioning", {})],
     "POST topics/{topic}/records/producer": [("topics/$.@/records/producer", {})],

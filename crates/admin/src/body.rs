@@ -1,8 +1,8 @@
-//! Request bodies: JSON of bounded size. Unknown fields are rejected.
+//! Request bodies: JSON of bounded size, or MessagePack for records. Unknown fields are rejected.
 
 use axum::body::{Body, Bytes, to_bytes};
 use chronik_admin_types::ErrorCode::InvalidRequest;
-use chronik_admin_types::v1::Declaration;
+use chronik_admin_types::v1::{Declaration, Encoding};
 use serde::de::DeserializeOwned;
 use serde_json::error::Category;
 
@@ -35,6 +35,21 @@ pub(super) fn parse<T: DeserializeOwned>(declaration: &Declaration, bytes: &[u8]
         Err(error) => (error.path().to_string(), error.into_inner()),
     };
     Err(invalid(&field, &error, hint(declaration)))
+}
+
+/// Like [`parse`], in either encoding.
+pub(super) fn parse_as<T: DeserializeOwned>(
+    encoding: Encoding,
+    declaration: &Declaration,
+    bytes: &[u8],
+) -> Result<T, ApiError> {
+    if encoding == Encoding::Json {
+        return parse(declaration, bytes);
+    }
+    encoding.decode(bytes).map_err(|error| {
+        let hint = format!("{}, or the same fields in MessagePack", hint(declaration));
+        ApiError::new(400, InvalidRequest, format!("invalid MessagePack in the request body: {error}"), hint)
+    })
 }
 
 fn invalid(field: &str, error: &serde_json::Error, hint: String) -> ApiError {

@@ -9,7 +9,7 @@ use chronik_util::screen::visible;
 /// Renders bytes in one line. Control and invisible characters become JSON escapes, and bytes that are not UTF-8
 /// become `\xNN`. Backslashes stay, so that JSON is readable; the result cannot always be converted back.
 pub fn escaped(bytes: &[u8]) -> Cow<'_, str> {
-    if let Ok(text) = std::str::from_utf8(bytes) {
+    if let Ok(text) = simdutf8::basic::from_utf8(bytes) {
         return visible(text);
     }
     let mut out = String::with_capacity(2 * bytes.len());

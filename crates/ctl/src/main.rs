@@ -5,6 +5,10 @@ use std::process::ExitCode;
 use chronik_config::Environment;
 use chronik_ctl::{complete_if_requested, run};
 
+/// Pages of records take many small allocations, and large ones that the system's allocator would map each time.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The commit that this program was built from.
 const COMMIT: &str = match option_env!("CHRONIK_BUILD_COMMIT") {
     Some(commit) => commit,

@@ -64,7 +64,8 @@ pub fn client(tls: ClientConfig, route: Route) -> ClientBuilder {
 
 /// Reads the body of a response, unless it has more than `max_bytes`.
 pub async fn read_body(mut response: Response, max_bytes: usize) -> Result<Vec<u8>, ReadError> {
-    let mut body = Vec::new();
+    let announced = response.content_length().map_or(0, |length| length.min(max_bytes as u64) as usize);
+    let mut body = Vec::with_capacity(announced);
     while let Some(chunk) = response.chunk().await.map_err(ReadError::Connection)? {
         if body.len() + chunk.len() > max_bytes {
             return Err(ReadError::TooLarge(max_bytes));

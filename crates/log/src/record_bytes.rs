@@ -1,4 +1,5 @@
 //! The bytes of a key, a value or a header in JSON, without loss: a string for text, `{"base64": "..."}` otherwise.
+//! A binary encoding has the bytes themselves.
 
 use std::fmt;
 use std::ops::Deref;
@@ -63,6 +64,9 @@ impl fmt::Debug for RecordBytes {
 
 impl Serialize for RecordBytes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if !serializer.is_human_readable() {
+            return serializer.serialize_bytes(&self.0);
+        }
         let escapes = |text: &str| text.bytes().filter(|byte| b"\"\\\t\n\r".contains(byte)).count();
         match self.as_text().filter(|text| text.len() <= LONG_TEXT || escapes(text) <= text.len() / 3) {
             Some(text) => Encoded::Text(text),
@@ -89,6 +93,10 @@ impl<'de> Visitor<'de> for BytesVisitor {
 
     fn visit_str<E: Error>(self, text: &str) -> Result<RecordBytes, E> {
         Ok(text.into())
+    }
+
+    fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<RecordBytes, E> {
+        Ok(bytes.into())
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RecordBytes, A::Error> {

@@ -8,6 +8,7 @@ use super::{
     Access, AclRule, AuditAction, Endpoint, HttpMethod, Partitioning, RecordBytes, RecordHeader, Resource,
     Scope, SearchFilter,
 };
+use crate::Problem;
 
 /// Looks up the start and end offsets of partitions, and the offsets at a time.
 pub const RECORD_OFFSETS: Endpoint<RecordOffsetsRequest, RecordOffsets> = Endpoint::read_with_body(
@@ -59,11 +60,25 @@ pub const WRITE_RECORDS: Endpoint<WriteRecordsRequest, WrittenRecords> = Endpoin
 .acl(AclRule::Topic(Operation::Write))
 .describe("records", "Append records to a partition as one batch.")
 .max_body(MAX_WRITE_BODY);
+/// Appends a batch to each of several partitions.
+pub const WRITE_BATCHES: Endpoint<WriteBatchesRequest, WrittenBatches> = Endpoint::change(
+    HttpMethod::Post,
+    "/admin/v1/topics/{topic}/records/batches",
+    Access::WriteRecords,
+    &[Resource::Topic(Scope::Path("topic"))],
+    WRITE_RECORDS.action(),
+    r#"{"batches": [{"partition": 0, "records": [{"key": "order-17", "value": "paid"}]}]}"#,
+)
+.acl(AclRule::Topic(Operation::Write))
+.describe("records", "Append a batch to each of several partitions. Each batch succeeds or fails on its own.")
+.max_body(MAX_WRITE_BODY);
 
 pub(super) const ACTIONS: &[AuditAction] = &[WRITE_RECORDS.action()];
 
 /// The most bytes of a request that writes records: the largest batch (64 MiB) in base64, and its JSON.
 pub const MAX_WRITE_BODY: usize = 96 << 20;
+/// The most batches of a [`WriteBatchesRequest`].
+pub const MAX_WRITE_BATCHES: usize = 128;
 
 /// Which records of transactions are read (`isolation.level`).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -251,6 +266,9 @@ pub struct ProducerInfo {
     pub max_message_bytes: u64,
     /// Whether it is compacted, so that every record needs a key.
     pub requires_keys: bool,
+    /// Whether every node has the route `batches`, and accepts writes in MessagePack. Both need feature level 20.
+    #[serde(default)]
+    pub has_extended_writes: bool,
     /// A new producer id; absent for a dry run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub producer_id: Option<i64>,
@@ -321,4 +339,30 @@ pub struct WrittenRecords {
     pub offset: i64,
     /// The offset after the last record.
     pub end_offset: i64,
+}
+
+/// `POST /admin/v1/topics/{topic}/records/batches`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct WriteBatchesRequest {
+    /// 1 to 128 batches, each for another partition.
+    pub batches: Vec<WriteRecordsRequest>,
+}
+
+/// The response to a [`WriteBatchesRequest`]. Each batch is in one of the lists.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct WrittenBatches {
+    /// The batches that are committed.
+    pub written: Vec<WrittenRecords>,
+    /// The others.
+    pub failed: Vec<FailedBatch>,
+}
+
+/// A batch that was not confirmed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FailedBatch {
+    /// Its partition.
+    pub partition: i32,
+    /// The error that the route `write` would return. With the status 504, the batch may have been written.
+    pub problem: Problem,
 }

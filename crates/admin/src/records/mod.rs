@@ -1,37 +1,41 @@
 //! Routes that read, search and write records.
 //!
 //! They need a right instead of a role, which authentication checks. Every access is recorded
-//! ([`access_log`]). Large JSON is read and written on threads that serve no requests.
+//! ([`access_log`]). Large bodies are read and written on threads that serve no requests.
 //!
 //! Must never: log the contents of a record or the conditions of a search.
 
 mod access_log;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
 use axum::body::{Body, HttpBody, to_bytes};
-use axum::http::header::CONTENT_TYPE;
+use axum::http::header::{ACCEPT, CONTENT_TYPE, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use chronik_admin_types::ErrorCode::{Busy, TimedOut};
+use chronik_admin_types::ErrorCode::{Busy, InvalidRecords, TimedOut};
 use chronik_admin_types::v1::Right;
 use chronik_admin_types::v1::{
-    self, NEW_PRODUCER, ProducerRequest, RECORD_OFFSETS, ReadRecordsRequest, Role, WriteRecordsRequest,
+    self, Encoding, FailedBatch, MAX_WRITE_BATCHES, NEW_PRODUCER, ProducerRequest, RECORD_OFFSETS,
+    ReadRecordsRequest, Role, WriteBatchesRequest, WriteRecordsRequest, WrittenBatches, WrittenRecords,
 };
 use chronik_history::Recorder;
 use chronik_history::entry::{READ_RECORDS, SEARCH_RECORDS, WRITE_RECORDS};
 use chronik_kafka::Use;
 use chronik_kafka::backend::Identity;
-use chronik_node::data::record_access::PageJson;
+use chronik_node::base::errors::ServiceError;
+use chronik_node::data::record_access::EncodedPage;
 use chronik_util::blocking;
+use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 
 use crate::api_error::ApiError;
 use crate::auth::allow;
-use crate::body::{parse, read, too_large};
+use crate::body::{parse_as, read, too_large};
 use crate::call::Call;
 use crate::parameters::Name;
 use crate::route::Route;
@@ -44,6 +48,9 @@ const MAX_PAGES: usize = 16;
 const SAMPLE_PAGES: usize = 4;
 /// The most bytes of write requests that a node holds at a time.
 const MAX_WRITING: usize = 128 << 20;
+/// A byte of MessagePack counts as so many against that limit and the limit of a body, because an empty record has one
+/// byte instead of three.
+const MESSAGE_PACK_WEIGHT: usize = 3;
 /// How long a request waits for its share of these limits.
 const MAX_WAIT: Duration = Duration::from_secs(5);
 
@@ -56,6 +63,10 @@ impl Call {
     /// Begins the audit of the caller's access to records.
     pub(crate) fn begin_access(&self, action: &'static str, topic: &str, reason: Option<&str>) -> Access {
         self.record_requests.log.begin(&self.principal, self.caller.host.clone(), action, topic, reason)
+    }
+
+    fn encoding(&self, header: HeaderName) -> Encoding {
+        Encoding::of_header(self.head.headers.get(header).map(HeaderValue::as_bytes))
     }
 }
 
@@ -90,6 +101,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::json_with_body(&NEW_PRODUCER).raw(new_producer),
         Route::json_with_body(&v1::RECOGNISE_PARTITIONER).raw(recognise_partitioner),
         Route::json_with_body(&v1::WRITE_RECORDS).raw(write_records),
+        Route::json_with_body(&v1::WRITE_BATCHES).raw(write_batches),
     ]
 }
 
@@ -107,14 +119,17 @@ async fn record_offsets(call: Call, Name(topic): Name, body: Body) -> Result<Res
 
 async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {
     let request: ReadRecordsRequest = read(&call.declaration, body).await?;
-    let (partition, offset) = (request.partition, request.offset);
+    let (partition, offset, encoding) = (request.partition, request.offset, call.encoding(ACCEPT));
     let action = if request.filter.is_some() { SEARCH_RECORDS } else { READ_RECORDS };
     let access = call.begin_access(action, &topic, None);
     let page = async {
         allow_topic(&call, &topic)?;
         note_caller(&call, &topic, Use::Read);
         let permit = acquire(&call.record_requests.pages, 1).await?;
-        Ok::<_, ApiError>((call.record_access.read_json(&topic, request, &call.caller).await?, permit))
+        Ok::<_, ApiError>((
+            call.record_access.read_encoded(&topic, request, encoding, &call.caller).await?,
+            permit,
+        ))
     };
     let (page, permit) = match page.await {
         Ok(page) => page,
@@ -124,19 +139,19 @@ async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Respo
         }
     };
     access.succeed(partition, offset..page.next_offset);
-    let body = Bytes::from_owner(PageBody { json: page, _permit: permit });
-    Ok(([(CONTENT_TYPE, "application/json")], body).into_response())
+    let body = Bytes::from_owner(PageBody { page, _permit: permit });
+    Ok(([(CONTENT_TYPE, encoding.media_type())], body).into_response())
 }
 
-/// The JSON of a page, which counts against [`MAX_PAGES`] until it is sent.
+/// The body of a page, which counts against [`MAX_PAGES`] until it is sent.
 struct PageBody {
-    json: PageJson,
+    page: EncodedPage,
     _permit: OwnedSemaphorePermit,
 }
 
 impl AsRef<[u8]> for PageBody {
     fn as_ref(&self) -> &[u8] {
-        self.json.as_ref()
+        self.page.as_ref()
     }
 }
 
@@ -157,27 +172,65 @@ async fn recognise_partitioner(call: Call, Name(topic): Name, body: Body) -> Res
 }
 
 async fn write_records(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {
-    let declaration = call.declaration;
-    let too_large = || too_large(declaration.max_body, "send fewer or smaller records");
-    let size = body.size_hint().upper().map_or(declaration.max_body, |size| size as usize);
-    if size > declaration.max_body {
-        return Err(too_large());
-    }
-    let _permit = acquire(&call.record_requests.writing, size).await?;
-    let bytes = to_bytes(body, size).await.map_err(|_| too_large())?;
-    let request = blocking::run(move || parse::<WriteRecordsRequest>(&declaration, &bytes))
-        .await
-        .ok_or_else(busy)??;
+    let (request, _permit) = receive_write::<WriteRecordsRequest>(&call, body).await?;
     let access = call.begin_access(WRITE_RECORDS, &topic, request.reason.as_deref());
     let written = call.record_access.write(&topic, request, &call.caller).await;
-    if written.as_ref().err().is_none_or(|error| error.code == TimedOut) {
-        note_caller(&call, &topic, Use::Write);
+    end_write(&call, &topic, access, &written);
+    Ok(Json(written?).into_response())
+}
+
+async fn write_batches(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {
+    let (WriteBatchesRequest { batches }, _permit) = receive_write(&call, body).await?;
+    let partitions: BTreeSet<_> = batches.iter().map(|batch| batch.partition).collect();
+    if !(1..=MAX_WRITE_BATCHES).contains(&batches.len()) || partitions.len() < batches.len() {
+        let detail =
+            format!("a request must have 1 to {MAX_WRITE_BATCHES} batches, each for another partition");
+        return Err(ApiError::new(422, InvalidRecords, detail, "send the batches in several requests"));
     }
-    match &written {
+    let begin = |batch: &WriteRecordsRequest| {
+        (batch.partition, call.begin_access(WRITE_RECORDS, &topic, batch.reason.as_deref()))
+    };
+    let accesses: Vec<_> = batches.iter().map(begin).collect();
+    let results = call.record_access.write_all(&topic, batches, &call.caller).await;
+    let mut response = WrittenBatches::default();
+    for ((partition, access), result) in accesses.into_iter().zip(results) {
+        end_write(&call, &topic, access, &result);
+        match result {
+            Ok(written) => response.written.push(written),
+            Err(error) => response.failed.push(FailedBatch { partition, problem: crate::problem(error) }),
+        }
+    }
+    Ok(Json(response).into_response())
+}
+
+/// Reads the body of a write, which counts against [`MAX_WRITING`] until the permit is dropped.
+async fn receive_write<T: DeserializeOwned + Send + 'static>(
+    call: &Call,
+    body: Body,
+) -> Result<(T, OwnedSemaphorePermit), ApiError> {
+    let (declaration, encoding) = (call.declaration, call.encoding(CONTENT_TYPE));
+    let weight = if encoding == Encoding::MessagePack { MESSAGE_PACK_WEIGHT } else { 1 };
+    let max_body = declaration.max_body / weight;
+    let too_large = || too_large(max_body, "send fewer or smaller records");
+    let size = body.size_hint().upper().map_or(max_body, |size| size as usize);
+    if size > max_body {
+        return Err(too_large());
+    }
+    let permit = acquire(&call.record_requests.writing, size * weight).await?;
+    let bytes = to_bytes(body, size).await.map_err(|_| too_large())?;
+    let request =
+        blocking::run(move || parse_as(encoding, &declaration, &bytes)).await.ok_or_else(busy)??;
+    Ok((request, permit))
+}
+
+fn end_write(call: &Call, topic: &str, access: Access, result: &Result<WrittenRecords, ServiceError>) {
+    if result.as_ref().err().is_none_or(|error| error.code == TimedOut) {
+        note_caller(call, topic, Use::Write);
+    }
+    match result {
         Ok(written) => access.succeed(written.partition, written.offset..written.end_offset),
         Err(error) => access.fail(error.code.as_str()),
     }
-    Ok(Json(written?).into_response())
 }
 
 async fn acquire(limit: &Arc<Semaphore>, amount: usize) -> Result<OwnedSemaphorePermit, ApiError> {

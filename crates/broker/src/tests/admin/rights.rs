@@ -99,6 +99,7 @@ async fn records_need_a_right_and_internal_topics_the_role_admin() {
             ("orders/records/partitioning", "", writes),
             ("orders/records/producer", "", writes),
             ("orders/records/write", WRITE, writes),
+            ("orders/records/batches", &format!(r#"{{"batches": [{WRITE}]}}"#), writes),
             ("__cluster_history/records/offsets", "", reads_internal),
             ("%5F_cluster_history/records/read", READ, reads_internal),
         ] {

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode::ProxyLimit;
+use chronik_admin_types::v1::EncodingError;
 use chronik_admin_types::{Health, Problem};
 use chronik_http::ReadError;
 use reqwest::header::HeaderMap;
@@ -39,13 +40,25 @@ pub(super) enum Reply<T> {
     Strange(AdminError),
 }
 
+/// Reads the body of a response with these headers.
+pub(super) type Decode<T> = fn(&HeaderMap, &[u8]) -> Result<T, EncodingError>;
+
+/// The [`Decode`] of a route that has only JSON.
+pub(super) fn json<T: DeserializeOwned>(_: &HeaderMap, body: &[u8]) -> Result<T, EncodingError> {
+    Ok(serde_json::from_slice(body)?)
+}
+
 /// Sends a request. Returns its outcome, and the headers of the response.
-pub(super) async fn exchange<T: DeserializeOwned>(
+pub(super) async fn exchange<T>(
     url: String,
     request: RequestBuilder,
+    decode: Decode<T>,
 ) -> (Reply<T>, HeaderMap) {
     match transfer(request).await {
-        Ok((status, headers, body)) => (understand(url, status, &body), headers),
+        Ok((status, headers, body)) => {
+            let decoded = decode(&headers, if status == StatusCode::NO_CONTENT { b"null" } else { &body });
+            (understand(url, status, &body, decoded), headers)
+        }
         Err(Loss { sent: true, cause }) => (Reply::Lost(Attempt { url, cause }), HeaderMap::new()),
         Err(Loss { sent: false, cause }) => (Reply::NotSent(Attempt { url, cause }), HeaderMap::new()),
     }
@@ -119,8 +132,7 @@ async fn read(response: reqwest::Response) -> Result<Vec<u8>, String> {
     })
 }
 
-fn understand<T: DeserializeOwned>(url: String, status: StatusCode, body: &[u8]) -> Reply<T> {
-    let parsed = serde_json::from_slice::<T>(if status == StatusCode::NO_CONTENT { b"null" } else { body });
+fn understand<T>(url: String, status: StatusCode, body: &[u8], parsed: Result<T, EncodingError>) -> Reply<T> {
     // An unhealthy node says so with 503 and its health. A problem, or the JSON of a load balancer, would also pass
     // for any type whose fields are all optional.
     let is_unhealthy = status == StatusCode::SERVICE_UNAVAILABLE

@@ -36,7 +36,7 @@ use serde::de::DeserializeOwned;
 use self::changes::Change;
 use self::credential::NO_TOKEN;
 use self::endpoint::Target;
-use self::exchange::{REQUEST_TIMEOUT, Reply, exchange};
+use self::exchange::{Decode, REQUEST_TIMEOUT, Reply, exchange, json};
 use self::rounds::Rounds;
 use self::transport::Transport;
 use crate::process::signals;
@@ -130,7 +130,7 @@ impl AdminClient {
             let mut unreachable = Vec::new();
             let mut refused = None;
             for (index, url) in self.in_order() {
-                match self.request(url, path, reqwest::Client::get, &mut rounds).await {
+                match self.request(url, path, reqwest::Client::get, json, &mut rounds).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) | Reply::Lost(attempt) | Reply::GatewayError(attempt) => {
                         unreachable.push(attempt);
@@ -192,7 +192,7 @@ impl AdminClient {
                 if is_change && lost.is_none() && signals::received().is_some() {
                     return Err(AdminError::Interrupted);
                 }
-                let error = match self.request(url, path, request, &mut rounds).await {
+                let error = match self.request(url, path, request, json, &mut rounds).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) => {
                         unreachable.push(attempt);
@@ -227,11 +227,12 @@ impl AdminClient {
         }
     }
 
-    async fn request<T: DeserializeOwned>(
+    async fn request<T>(
         &self,
         url: &AdminUrl,
         path: &str,
         request: impl Fn(&reqwest::Client, reqwest::Url) -> RequestBuilder,
+        decode: Decode<T>,
         rounds: &mut Rounds,
     ) -> Reply<T> {
         let name = url.to_string();
@@ -246,7 +247,7 @@ impl AdminClient {
                 Err(problem) => return Reply::Problem { url: name, problem },
             };
             let request = sent.add_to(request(self.transport.client(url), route.clone()));
-            let (mut problem, headers) = match exchange(name.clone(), request).await {
+            let (mut problem, headers) = match exchange(name.clone(), request, decode).await {
                 (Reply::Problem { problem, .. }, headers) => (problem, headers),
                 other => break other,
             };

@@ -3,16 +3,21 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use bytes::Bytes;
 use chronik_admin_types::v1::{
-    Endpoint, NEW_PRODUCER, Partitioning, PartitioningRequest, ProducerInfo, ProducerRequest, READ_RECORDS,
-    RECOGNISE_PARTITIONER, RECORD_OFFSETS, ReadRecordsRequest, RecordOffsets, RecordOffsetsRequest,
-    RecordPage, WRITE_RECORDS, WriteRecordsRequest, WrittenRecords,
+    Encoding, Endpoint, NEW_PRODUCER, Partitioning, PartitioningRequest, ProducerInfo, ProducerRequest,
+    READ_RECORDS, RECOGNISE_PARTITIONER, RECORD_OFFSETS, ReadRecordsRequest, RecordOffsets,
+    RecordOffsetsRequest, RecordPage, WRITE_BATCHES, WRITE_RECORDS, WriteBatchesRequest, WriteRecordsRequest,
+    WrittenBatches, WrittenRecords,
 };
+use reqwest::RequestBuilder;
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderMap, HeaderValue};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::endpoint::path;
-use super::exchange::Reply;
+use super::error::Attempt;
+use super::exchange::{Decode, Reply, json};
 use super::rounds::Rounds;
 use super::{AdminClient, AdminError, refusal};
 
@@ -35,7 +40,7 @@ impl AdminClient {
         topic: &str,
         request: &RecordOffsetsRequest,
     ) -> Result<RecordOffsets, AdminError> {
-        self.records_call(&RECORD_OFFSETS, topic, request, LOOKUP_TIMEOUT, Retry::Always).await
+        self.records_call(&RECORD_OFFSETS, topic, request, LOOKUP_TIMEOUT).await
     }
 
     /// Reads or searches one page of a partition. Needs the right `records:read`. After an error that
@@ -45,7 +50,13 @@ impl AdminClient {
         topic: &str,
         request: &ReadRecordsRequest,
     ) -> Result<RecordPage, AdminError> {
-        self.records_call(&READ_RECORDS, topic, request, RECORDS_TIMEOUT, Retry::Always).await
+        let complete = |http: RequestBuilder| {
+            http.timeout(RECORDS_TIMEOUT).header(ACCEPT, Encoding::MessagePack.media_type()).json(request)
+        };
+        let decode = |headers: &HeaderMap, body: &[u8]| {
+            Encoding::of_header(headers.get(CONTENT_TYPE).map(HeaderValue::as_bytes)).decode(body)
+        };
+        self.post_to_any(&path(&READ_RECORDS, [topic]), &complete, decode, Retry::Always).await
     }
 
     /// Checks that a topic can be written, and allocates a producer id. Needs the right `records:write`.
@@ -54,7 +65,7 @@ impl AdminClient {
         topic: &str,
         request: &ProducerRequest,
     ) -> Result<ProducerInfo, AdminError> {
-        self.records_call(&NEW_PRODUCER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
+        self.records_call(&NEW_PRODUCER, topic, request, RECORDS_TIMEOUT).await
     }
 
     /// Recognises the partitioner of a topic's producers. Needs the right `records:write`.
@@ -63,7 +74,7 @@ impl AdminClient {
         topic: &str,
         request: &PartitioningRequest,
     ) -> Result<Partitioning, AdminError> {
-        self.records_call(&RECOGNISE_PARTITIONER, topic, request, RECORDS_TIMEOUT, Retry::Always).await
+        self.records_call(&RECOGNISE_PARTITIONER, topic, request, RECORDS_TIMEOUT).await
     }
 
     /// Writes records, at most once. They may have been written after [`AdminError::ResponseLost`],
@@ -73,25 +84,53 @@ impl AdminClient {
         topic: &str,
         request: &WriteRecordsRequest,
     ) -> Result<WrittenRecords, AdminError> {
-        self.records_call(&WRITE_RECORDS, topic, request, RECORDS_TIMEOUT, Retry::IfNotExecuted).await
+        let complete = |http: RequestBuilder| http.timeout(RECORDS_TIMEOUT).json(request);
+        self.post_to_any(&path(&WRITE_RECORDS, [topic]), &complete, json, Retry::IfNotExecuted).await
     }
 
-    /// Tries one node after another.
+    /// Like [`Self::write_records`], for several partitions. Needs [`ProducerInfo::has_extended_writes`].
+    pub async fn write_batches(
+        &self,
+        topic: &str,
+        request: &WriteBatchesRequest,
+    ) -> Result<WrittenBatches, AdminError> {
+        let (path, encoding, mut body) = (path(&WRITE_BATCHES, [topic]), Encoding::MessagePack, Vec::new());
+        if let Err(error) = encoding.encode(request, &mut body) {
+            return Err(AdminError::Unreachable(vec![Attempt { url: path, cause: error.to_string() }]));
+        }
+        let body = Bytes::from(body);
+        let complete = |http: RequestBuilder| {
+            http.timeout(RECORDS_TIMEOUT).header(CONTENT_TYPE, encoding.media_type()).body(body.clone())
+        };
+        self.post_to_any(&path, &complete, json, Retry::IfNotExecuted).await
+    }
+
+    /// Sends JSON, in a request that is safe to repeat.
     async fn records_call<Q: Serialize + Sync, T: DeserializeOwned>(
         &self,
         endpoint: &Endpoint<Q, T>,
         topic: &str,
         body: &Q,
         timeout: Duration,
+    ) -> Result<T, AdminError> {
+        let complete = |http: RequestBuilder| http.timeout(timeout).json(body);
+        self.post_to_any(&path(endpoint, [topic]), &complete, json, Retry::Always).await
+    }
+
+    /// Tries one node after another. `complete` adds the timeout and the body to a request.
+    async fn post_to_any<T>(
+        &self,
+        path: &str,
+        complete: &(dyn Fn(RequestBuilder) -> RequestBuilder + Sync),
+        decode: Decode<T>,
         retry: Retry,
     ) -> Result<T, AdminError> {
-        let path = path(endpoint, [topic]);
-        let request = |http: &reqwest::Client, url| http.post(url).timeout(timeout).json(body);
+        let request = |http: &reqwest::Client, url| complete(http.post(url));
         let mut rounds = Rounds::new();
         loop {
             let (mut unreachable, mut refused) = (Vec::new(), None);
             for (index, url) in self.in_order() {
-                let uncertain = match self.request(url, &path, request, &mut rounds).await {
+                let uncertain = match self.request(url, path, request, decode, &mut rounds).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) => {
                         unreachable.push(attempt);

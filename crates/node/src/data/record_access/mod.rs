@@ -2,20 +2,20 @@
 //! executes it, so a search sends only its matches over the network.
 //!
 //! - [`offsets`]: what can be read; [`read`]: one page, which [`scanner`] fills with the records that match, and
-//!   [`page_json`] encodes;
-//! - [`write`]: one batch, through the same checks as a Kafka producer's;
+//!   [`encoded_page`] encodes;
+//! - [`write`]: one batch for each partition, through the same checks as a Kafka producer's;
 //! - [`partitioning`]: where the topic's producers put keys.
 //!
 //! Must never: decompress or examine records on a thread that serves requests, or log their contents.
 
+mod encoded_page;
 mod offsets;
-mod page_json;
 mod partitioning;
 mod read;
 mod scanner;
 mod write;
 
-pub use page_json::PageJson;
+pub use encoded_page::EncodedPage;
 pub(crate) use scanner::AuthoredPage;
 
 use std::sync::Arc;
@@ -97,7 +97,8 @@ fn same_topic<'a>(
     Ok(topic)
 }
 
-/// Whether every leader accepts a period, `include_uncompared` and operators. A node of level 19 rejects these fields.
+/// Whether every leader accepts a period, `include_uncompared`, operators, and writes of several batches or in
+/// MessagePack. A node of level 19 rejects them.
 fn has_extended_reads(image: &MetadataImage) -> bool {
     image.level() >= SAFEGUARD_LEVEL
 }

@@ -8,13 +8,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use chronik_admin_types::ErrorCode::{InvalidFilter, InvalidOffset};
-use chronik_admin_types::v1::{FieldOperator, IsolationLevel, JsonField, ReadRecordsRequest, RecordPage};
+use chronik_admin_types::v1::{
+    Encoding, FieldOperator, IsolationLevel, JsonField, ReadRecordsRequest, RecordPage,
+};
 use chronik_util::blocking;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
-use super::page_json::PageJson;
+use super::encoded_page::EncodedPage;
 use super::scanner::{AuthoredPage, Scanner};
 use super::{RecordAccess, has_extended_reads, partition_unavailable, same_topic};
 use crate::base::caller::Caller;
@@ -45,12 +47,12 @@ const INTERRUPTED: &str = "the read was interrupted";
 pub struct ReadCall {
     group: GroupId,
     request: ReadRecordsRequest,
-    /// Whether a page may be returned as a [`PageJson`]. A node of 2.6 ignores this.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    accepts_page_json: bool,
+    /// Set if a page is to be returned as an [`EncodedPage`]. A node of 2.6 ignores this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    encoding: Option<Encoding>,
 }
 
-// The reply is a `PageJson`, or the JSON of a page or of its error. It is converted on a thread that serves no requests.
+// The reply is an `EncodedPage`, or the JSON of a page or of its error. It is converted on a thread that serves no requests.
 json_call!(Method::ReadRecords, ReadCall => Bytes, Raw);
 
 /// A page as its leader has returned it.
@@ -72,14 +74,17 @@ impl LeaderPage {
         page.unwrap_or_else(|| Err(format!("the response of its leader, node {leader}, is malformed")))
     }
 
-    async fn into_json(self) -> Result<PageJson, String> {
+    async fn encoded(self, encoding: Encoding) -> Result<EncodedPage, String> {
         if let Self::Remote { reply, .. } = &self
-            && let Some(json) = PageJson::from_reply(reply)
+            && let Some(page) = EncodedPage::from_reply(reply)
         {
-            return Ok(json);
+            return Ok(page);
         }
         let page: RecordPage = self.into_page().await?;
-        blocking::run(move || PageJson::new(&page).ok()).await.flatten().ok_or_else(|| INTERRUPTED.into())
+        blocking::run(move || EncodedPage::new(&page, encoding).ok())
+            .await
+            .flatten()
+            .ok_or_else(|| INTERRUPTED.into())
     }
 }
 
@@ -107,17 +112,17 @@ impl RecordAccess {
     }
 
     /// Like [`Self::read`], for a response. Only the leader encodes the page.
-    pub async fn read_json(
+    pub async fn read_encoded(
         &self,
         topic: &str,
         request: ReadRecordsRequest,
+        encoding: Encoding,
         caller: &Caller,
-    ) -> Result<PageJson, ServiceError> {
+    ) -> Result<EncodedPage, ServiceError> {
         let (partition, call) = (request.partition, self.read_call(topic, request, caller)?);
-        let json = async {
-            self.read_at_leader(ReadCall { accepts_page_json: true, ..call }).await?.into_json().await
-        };
-        json.await.map_err(|reason| partition_unavailable(topic, partition, &reason))
+        let call = ReadCall { encoding: Some(encoding), ..call };
+        let page = async { self.read_at_leader(call).await?.encoded(encoding).await };
+        page.await.map_err(|reason| partition_unavailable(topic, partition, &reason))
     }
 
     /// Checks a request, and finds its partition.
@@ -131,7 +136,7 @@ impl RecordAccess {
         check(&request, has_extended_reads(&image))?;
         same_topic(&image, topic, request.topic_id.as_deref(), caller)?;
         let group = partition_named(&image, topic, request.partition, caller)?.group;
-        Ok(ReadCall { group, request, accepts_page_json: false })
+        Ok(ReadCall { group, request, encoding: None })
     }
 
     async fn read_at_leader(&self, call: ReadCall) -> Result<LeaderPage, String> {
@@ -146,13 +151,15 @@ impl RecordAccess {
 
     /// Reads a page for another node.
     pub async fn read_for_peer(self: Arc<Self>, call: ReadCall) -> Result<Bytes, PeerError> {
-        let accepts_page_json = call.accepts_page_json;
+        let encoding = call.encoding;
         let page = self.read_here(call).await;
-        let encode = move || match &page {
-            Ok(authored) if accepts_page_json => Ok(PageJson::new(&authored.page)?.into_reply()),
-            _ => write_json(&page),
+        let encode = move || match (&page, encoding) {
+            (Ok(authored), Some(encoding)) => EncodedPage::new(&authored.page, encoding)
+                .map(EncodedPage::into_reply)
+                .map_err(PeerError::other),
+            _ => write_json(&page).map_err(PeerError::other),
         };
-        blocking::run(encode).await.ok_or(INTERRUPTED)?.map_err(PeerError::other)
+        blocking::run(encode).await.ok_or(INTERRUPTED)?
     }
 
     async fn read_here(&self, ReadCall { group, request, .. }: ReadCall) -> Result<AuthoredPage, String> {
@@ -255,23 +262,27 @@ mod tests {
         RecordPage { records: vec![record], next_offset: 7, ..RecordPage::default() }
     }
 
-    async fn forward(reply: Bytes) -> Result<PageJson, String> {
-        LeaderPage::Remote { leader: 1, reply }.into_json().await
+    async fn forward(reply: Bytes) -> Result<EncodedPage, String> {
+        LeaderPage::Remote { leader: 1, reply }.encoded(Encoding::MessagePack).await
+    }
+
+    fn decoded(page: &EncodedPage) -> (RecordPage, i64) {
+        (Encoding::MessagePack.decode(page.as_ref()).unwrap(), page.next_offset)
     }
 
     #[tokio::test]
     async fn no_byte_of_a_forwarded_page_is_copied() {
-        let reply = PageJson::new(&page()).unwrap().into_reply();
+        let reply = EncodedPage::new(&page(), Encoding::MessagePack).unwrap().into_reply();
         let forwarded = forward(reply.clone()).await.unwrap();
         assert_eq!(forwarded.as_ref().as_ptr_range().end, reply.as_ptr_range().end);
-        assert_eq!((forwarded.as_ref(), forwarded.next_offset), (&*write_json(&page()).unwrap(), 7));
+        assert_eq!(decoded(&forwarded), (page(), 7));
     }
 
     #[tokio::test]
     async fn an_error_and_the_page_of_an_older_leader_are_converted() {
         let reply = |result: Result<RecordPage, &str>| write_json(&result).unwrap();
         let forwarded = forward(reply(Ok(page()))).await.unwrap();
-        assert_eq!((forwarded.as_ref(), forwarded.next_offset), (&*write_json(&page()).unwrap(), 7));
+        assert_eq!(decoded(&forwarded), (page(), 7));
         assert_eq!(forward(reply(Err("no leader"))).await.err().unwrap(), "no leader");
         assert!(forward(Bytes::from_static(b"\0\0")).await.err().unwrap().contains("malformed"));
     }

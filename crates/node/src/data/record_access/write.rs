@@ -1,4 +1,4 @@
-//! Writes the records of one request as one batch, with `acks=all`.
+//! Writes the records for one partition as one batch, with `acks=all`.
 //!
 //! Must never: report that nothing was written if the batch may still be committed.
 
@@ -13,15 +13,18 @@ use chronik_admin_types::v1::{
     WrittenRecords,
 };
 use chronik_util::{blocking, now_ms};
+use futures::future::join_all;
 use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
+use uuid::Uuid;
 
-use super::{RecordAccess, partition_unavailable, same_topic, topic_id};
+use super::{RecordAccess, has_extended_reads, partition_unavailable, same_topic, topic_id};
 use crate::base::caller::Caller;
 use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid, partition_named, unavailable};
 use chronik_kafka::backend::Failure;
 use chronik_log::{BatchBuilder, Codec, Compression, Limits, ProducerEpoch, Rules, prepare};
 use chronik_metadata::{MetadataImage, Partition, Topic, incoming, max_message_bytes};
+use chronik_raft::GroupId;
 
 /// How long a batch may take to be committed.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,6 +42,32 @@ const COMPRESSIONS: [(Codec, i32, usize); 7] = [
 ];
 /// The highest levels need up to 100 MiB each, so one batch at a time may use them.
 static HIGH_LEVELS: Mutex<()> = Mutex::new(());
+
+/// A request whose partition accepts writes.
+struct Write {
+    topic: Uuid,
+    group: GroupId,
+    max_bytes: usize,
+    now_ms: i64,
+    request: WriteRecordsRequest,
+}
+
+/// The batch of a [`Write`].
+struct Batch {
+    topic: Uuid,
+    group: GroupId,
+    partition: i32,
+    count: i64,
+    bytes: Bytes,
+}
+
+impl Write {
+    fn build(self) -> Result<Batch, ServiceError> {
+        let WriteRecordsRequest { partition, records, producer, .. } = self.request;
+        let bytes = build(&records, producer, self.max_bytes, self.now_ms)?;
+        Ok(Batch { topic: self.topic, group: self.group, partition, count: records.len() as i64, bytes })
+    }
+}
 
 impl RecordAccess {
     /// Returns a topic's limits for writes and, unless this is a dry run, a new producer id.
@@ -58,6 +87,7 @@ impl RecordAccess {
             partition_count: topic.partitions.len() as i32,
             max_message_bytes: max_message_bytes(topic, &defaults) as u64,
             requires_keys: incoming(topic, &defaults).requires_keys,
+            has_extended_writes: has_extended_reads(&image),
             producer_id: None,
         };
         if !request.dry_run {
@@ -89,6 +119,22 @@ impl RecordAccess {
         self.append(name, request, true, &Caller::node()).await
     }
 
+    /// Like [`Self::write`], for several partitions. The batches share round trips and flushes.
+    pub async fn write_all(
+        &self,
+        name: &str,
+        requests: Vec<WriteRecordsRequest>,
+        caller: &Caller,
+    ) -> Vec<Result<WrittenRecords, ServiceError>> {
+        let partitions: Vec<_> = requests.iter().map(|request| request.partition).collect();
+        let checked: Vec<_> = requests.into_iter().map(|request| self.check(name, request, caller)).collect();
+        let build_all = move || checked.into_iter().map(|write| write?.build()).collect::<Vec<_>>();
+        let Some(batches) = blocking::run(build_all).await else {
+            return partitions.into_iter().map(|partition| Err(stopping(name, partition))).collect();
+        };
+        join_all(batches.into_iter().map(async |batch| self.submit(name, batch?, false).await)).await
+    }
+
     async fn append(
         &self,
         name: &str,
@@ -96,21 +142,37 @@ impl RecordAccess {
         has_letters: bool,
         caller: &Caller,
     ) -> Result<WrittenRecords, ServiceError> {
-        let WriteRecordsRequest { partition, records, producer, topic_id, reason: _ } = request;
+        let (partition, write) = (request.partition, self.check(name, request, caller)?);
+        let batch = blocking::run(move || write.build()).await.ok_or_else(|| stopping(name, partition))??;
+        self.submit(name, batch, has_letters).await
+    }
+
+    fn check(
+        &self,
+        name: &str,
+        request: WriteRecordsRequest,
+        caller: &Caller,
+    ) -> Result<Write, ServiceError> {
         let image = self.context.metadata.image();
-        let topic = self.writable_topic(&image, name, topic_id.as_deref(), caller)?;
-        let target = partition_named(&image, name, partition, caller)?;
-        check_writable(&image, name, target)?;
+        let topic = self.writable_topic(&image, name, request.topic_id.as_deref(), caller)?;
+        let partition = partition_named(&image, name, request.partition, caller)?;
+        check_writable(&image, name, partition)?;
         let max_bytes = max_message_bytes(topic, &self.context.topic_defaults()) as usize;
-        let (id, group, count, now_ms) = (topic.id, target.group, records.len() as i64, now_ms());
-        drop(image);
-        let batch = blocking::run(move || build(&records, producer, max_bytes, now_ms)).await;
-        let batch = batch.ok_or_else(|| partition_unavailable(name, partition, "the node is stopping"))??;
+        Ok(Write { topic: topic.id, group: partition.group, max_bytes, now_ms: now_ms(), request })
+    }
+
+    async fn submit(
+        &self,
+        name: &str,
+        batch: Batch,
+        has_letters: bool,
+    ) -> Result<WrittenRecords, ServiceError> {
+        let Batch { topic, group, partition, count, bytes } = batch;
         self.leader(group).map_err(|reason| partition_unavailable(name, partition, &reason))?;
-        match self.records.append_for_operator(group, batch, has_letters, WRITE_TIMEOUT).await {
+        match self.records.append_for_operator(group, bytes, has_letters, WRITE_TIMEOUT).await {
             Ok(at) => {
                 // Dead letters have no client that would record their write.
-                self.uses.note_topic(id, chronik_kafka::Use::Write);
+                self.uses.note_topic(topic, chronik_kafka::Use::Write);
                 Ok(WrittenRecords { partition, offset: at.base_offset, end_offset: at.base_offset + count })
             }
             Err(failure) => Err(write_error(name, partition, failure)),
@@ -206,6 +268,10 @@ fn compress_to_fit(batch: &Bytes, max_bytes: usize, now_ms: i64) -> Option<Bytes
         let rules = Rules { limits: limits.clone(), compression, now_ms, ..Rules::default() };
         prepare(batch.clone(), &rules).ok().map(|(batch, _)| batch).filter(|batch| batch.len() <= max_bytes)
     })
+}
+
+fn stopping(topic: &str, partition: i32) -> ServiceError {
+    partition_unavailable(topic, partition, "the node is stopping")
 }
 
 fn invalid_records(message: String) -> ServiceError {
