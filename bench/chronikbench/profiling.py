@@ -21,10 +21,22 @@ from chronikbench.runner import Run, reason
 from chronikbench.scenarios import SCENARIOS
 from chronikbench.systems import SYSTEMS
 
+from waiting import until
+
 PROFILED = [name for name in SCENARIOS if name not in ("floor", "startup", "failover", "silence", "size", "aged-node", "soak")]
 SAMPLES_PER_SECOND = 199
 STACK_BYTES = 32 << 10  # of each sample: futures in futures are deep
-PRINT_SECONDS = 300
+ATTACH_SECONDS, PRINT_SECONDS = 10, 300
+
+
+def attached(command):
+    """The running perf; None if it has exited, as it does when a thread ends while it attaches."""
+    perf = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        perf.wait(0.5)
+    except subprocess.TimeoutExpired:
+        return perf
+    return None
 
 
 class Profiled:
@@ -38,7 +50,7 @@ class Profiled:
         # An operation needs only the kernel's frames and the innermost other one, which are cheap to record.
         graph, rate = ("fp", 5 * SAMPLES_PER_SECOND) if self.options.operations else (f"dwarf,{STACK_BYTES}", SAMPLES_PER_SECOND)
         command = ["perf", "record", "-q", "-o", recording, "-F", str(rate), "--call-graph", graph, "-p", pids]
-        perf = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        perf = until(lambda: attached(command), "perf attaches to the nodes", ATTACH_SECONDS)
         try:
             yield
         finally:

@@ -154,16 +154,20 @@ def median_ratios(rounds, systems, kafka):
 
 
 def share_of_disk(rows, layouts):
-    """The line that compares the largest batches with the `floor` scenario, if both were measured."""
+    """The lines that compare the largest batches with the `floor` scenario, if both were measured."""
 
     def median(key, system):
         good = [value["value"] for value in rows.get(key, ()) if value["system"] == system and value["value"]]
         return statistics.median(good) if good else None
 
-    disk = median((floor.SEQUENTIAL, "rate"), floor.SYSTEM)
+    def line(case, writers):
+        disk = median((case, "rate"), floor.SYSTEM)
+        shares = ", ".join(f"{costs.REPLICAS * rate / disk:.0%} ({name})" for name, rate in rates.items() if rate and disk)
+        return shares and f"{writers} {table.figure(disk)} MB/s. With 1 MB batches, the three replicas reach {shares}."
+
     rates = {name: median((page.PRODUCING[0].name, page.THROUGHPUT.name), name) for name in layouts}
-    shares = ", ".join(f"{costs.REPLICAS * rate / disk:.0%} ({name})" for name, rate in rates.items() if rate and disk)
-    return [f"The disk alone writes {table.figure(disk)} MB/s. With 1 MB batches, the three replicas reach {shares}."] if shares else []
+    lines = line(floor.SEQUENTIAL, "The disk alone writes"), line(floor.FRESH_BLOCKS, "Three writers that flush every 4 MiB to fresh blocks write")
+    return list(filter(None, lines))
 
 
 def cell(values):

@@ -55,6 +55,7 @@ def test_the_page_has_the_share_of_the_disk_and_the_memory_limit():
     floor = [results.value_line(1, case, case.metrics[0], "machine", value=24) | {"metric": case.metrics[0]} for case in SCENARIOS["floor"]]
     block = published.block(HEADER | {"memory": "No limit."}, [*floor, *lines()])
     assert "reach 25% (chronik), 50% (chronik-threads).\nNo limit.\n" in block
+    assert "The disk alone writes 24" in block and "to fresh blocks write 24" in block
 
 
 def test_another_build_has_a_table_of_its_own():

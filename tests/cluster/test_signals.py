@@ -154,7 +154,7 @@ class Proxy(http.server.ThreadingHTTPServer):
 class Forwarder(http.server.BaseHTTPRequestHandler):
     def forward(self):
         request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        if self.server.holds(f"{self.command} {self.path} {request.decode(errors="replace")}"):
+        if self.server.holds(f"{self.command} {self.path} {request.decode(errors='replace')}"):
             self.server.held.set()
             self.server.released.wait()
             if self.command == "GET" or self.server.drops_held:

@@ -14,10 +14,10 @@ from chronikbench.load.trickle import Topic
 from chronikbench.results import Case, Goal, Metric
 from chronikbench.scenarios import compaction, costs, floor, page, replay, size, topics
 from chronikbench.scenarios.archive import at_leader
-from chronikbench.systems.chronik import Chronik
+from chronikbench.systems.chronik import UNSORTED, Chronik, total
 from waiting import Failed, until
 
-UNSORTED, RELOCATED = "chronik_wal_unsorted_bytes", "chronik_wal_relocated_bytes_total"
+RELOCATED = "chronik_wal_relocated_bytes_total"
 SCRUBBED, COMMITS = "chronik_scrub_read_bytes_total", "chronik_raft_commits_total"
 # Idle nodes still write metadata and checkpoints.
 REST_SECONDS, REST_BYTES = 4, 512 << 10
@@ -86,11 +86,6 @@ def counting_reads(cluster: Any) -> Iterator[Reads]:
     yield reads
     reads.bytes, reads.requests = cluster.usage().read_bytes - bytes_before, cluster.read_requests() - requests_before
     reads.seconds = time.monotonic() - began
-
-
-def total(cluster: Any, metric: str) -> float:
-    """Of all nodes; 0 if they have no such metric."""
-    return float(sum(cluster.metrics(node).get(metric, 0) for node in cluster.nodes)) if isinstance(cluster, Chronik) else 0
 
 
 def wait_at_rest(cluster: Any, seconds: float) -> None:

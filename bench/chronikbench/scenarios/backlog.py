@@ -11,8 +11,9 @@ from chronikbench import calls, machine
 from chronikbench.load import franz, lean, trickle
 from chronikbench.results import Case, Metric
 from chronikbench.scenarios import compaction
-from chronikbench.scenarios.aged import UNSORTED, named, total
+from chronikbench.scenarios.aged import named
 from chronikbench.scenarios.size import LIMIT_SECONDS, TOPIC, start_single_node
+from chronikbench.systems.chronik import UNSORTED, total
 from waiting import Failed, until
 
 SORTING_BYTES = 'chronik_disk_background_bytes_total{activity="sorting"}'

@@ -12,6 +12,7 @@ from chronikbench.load.franz import Load
 from chronikbench.results import Case, Goal, Metric
 from chronikbench.scenarios import costs, flush_probe, topics
 from chronikbench.scenarios.archive import at_leader
+from chronikbench.systems.chronik import UNSORTED, total
 
 import wire
 from waiting import Failed, until
@@ -140,11 +141,11 @@ def new_consumer(run):
 
 
 def deleted_records(cluster):
-    total = 0
+    deleted = 0
     for partition in range(10):
         with at_leader(cluster, TOPIC, partition) as connection:
-            total += connection.list_offset(TOPIC, partition, wire.EARLIEST)
-    return total
+            deleted += connection.list_offset(TOPIC, partition, wire.EARLIEST)
+    return deleted
 
 
 def tail(min_bytes, run):
@@ -170,6 +171,8 @@ def write(run, cluster, topic, load, size):
     topics.make(run, cluster, topic, load.partitions)
     records = franz.fill(cluster, topic, load, size).records
     calls.verify_arrived(cluster, topic, records)
+    # Sorting pauses between its passes, so a quiet disk does not show that it has ended.
+    until(lambda: not total(cluster, UNSORTED), "sorting ends", SORTING_SECONDS, 0.5)
     costs.wait_written(cluster, SORTING_SECONDS)
     return records
 

@@ -7,6 +7,8 @@ from chronikbench.systems.cluster import Cluster
 
 from node import Node
 
+UNSORTED = "chronik_wal_unsorted_bytes"
+
 
 class Chronik(Cluster):
     """Chronik; it always fsyncs before it acknowledges."""
@@ -28,6 +30,11 @@ class Chronik(Cluster):
         """The node's samples, by name with labels."""
         lines = [line for line in node.admin("/metrics", timeout=60).splitlines() if line and not line.startswith("#")]
         return {name: float(value) for name, value in (line.rsplit(" ", 1) for line in lines)}
+
+
+def total(cluster, metric):
+    """Of all nodes; 0 if they have no such metric."""
+    return float(sum(cluster.metrics(node).get(metric, 0) for node in cluster.nodes)) if isinstance(cluster, Chronik) else 0
 
 
 class ThreadedNode(Node):
