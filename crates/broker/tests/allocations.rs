@@ -1,6 +1,7 @@
-//! Counts the allocations of an entry on three nodes, from the Produce request to its response.
+//! Counts the allocations of an entry on three nodes, from the Produce request to its response, and those of
+//! operations on one group.
 //!
-//! The nodes run on the test's thread, with their disks in memory. Each request has one batch of an idempotent
+//! The nodes run on the test's thread, with their disks in memory. Each Produce request has one batch of an idempotent
 //! producer for every partition that its node leads, as with keyed records.
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
@@ -14,7 +15,9 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use chronik_broker::last_lines::LastLines;
 use chronik_broker::{Host, Running, start};
 use chronik_config::{Environment, Flags, load};
+use chronik_history::Consequences;
 use chronik_log::BatchBuilder;
+use chronik_node::base::caller::Caller;
 use chronik_util::retry::Backoff;
 use chronik_wal::disk::MemoryDisk;
 use futures::future::join_all;
@@ -24,12 +27,16 @@ use kafka_protocol::messages::{
     CreateTopicsRequest, MetadataRequest, MetadataResponse, ProduceRequest, ProduceResponse, TopicName,
 };
 use kafka_protocol::protocol::{Decodable, Request, StrBytes};
+use serde_json::{from_value, json};
 use stats_alloc::{Region, StatsAlloc};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::sync::Mutex;
 
 #[global_allocator]
 static ALLOCATOR: StatsAlloc<System> = StatsAlloc::system();
+/// The allocator counts for all threads, so the tests take turns.
+static TURN: Mutex<()> = Mutex::const_new(());
 
 /// About four of them belong to the disks in memory.
 const MAX_ALLOCATIONS_PER_ENTRY: usize = 40;
@@ -139,13 +146,16 @@ async fn measure(connections: &mut [TcpStream], producer: i64) -> Option<usize> 
         .then(|| (counts.allocations + counts.reallocations).div_ceil(entries))
 }
 
+fn creation(partitions: usize) -> BytesMut {
+    let orders = CreatableTopic::default().with_name(topic()).with_replication_factor(3);
+    let topics = vec![orders.with_num_partitions(partitions as i32)];
+    frame(&CreateTopicsRequest::default().with_topics(topics).with_timeout_ms(10_000))
+}
+
 #[tokio::test]
 async fn an_entry_takes_few_allocations_on_three_nodes() {
-    let (_nodes, mut connections) = start_cluster().await;
-    let orders = CreatableTopic::default().with_name(topic()).with_replication_factor(3);
-    let creation =
-        CreateTopicsRequest::default().with_topics(vec![orders.with_num_partitions(PARTITIONS as i32)]);
-    let creation = frame(&creation.with_timeout_ms(10_000));
+    let _turn = TURN.lock().await;
+    let ((_nodes, mut connections), creation) = (start_cluster().await, creation(PARTITIONS));
     let (deadline, mut counts, mut backoff) = (Instant::now() + TIMEOUT, Vec::new(), Backoff::POLL);
     // Elections, openraft before the steady state, and background work can only add to a count.
     for producer in 0.. {
@@ -162,5 +172,38 @@ async fn an_entry_takes_few_allocations_on_three_nodes() {
             Instant::now() < deadline,
             "more than {MAX_ALLOCATIONS_PER_ENTRY} allocations per entry: {counts:?}"
         );
+    }
+}
+
+#[tokio::test]
+async fn offsets_for_a_new_group_take_fewer_allocations_than_there_are_groups() {
+    const GROUPS: usize = 1000;
+    let _turn = TURN.lock().await;
+    let (nodes, mut connections) = start_cluster().await;
+    let (groups, caller, consequences) =
+        (&nodes[0].node.consumer_groups, Caller::node(), Consequences::default());
+    let reset =
+        |dry_run| from_value(json!({ "topics": ["orders"], "to": "earliest", "dry_run": dry_run })).unwrap();
+    let (deadline, mut backoff) = (Instant::now() + 2 * TIMEOUT, Backoff::POLL);
+    for group in (0..GROUPS).map(|number| format!("group-{number}")) {
+        while let Err(error) = groups.reset_offsets(group.clone(), reset(false), &caller, &consequences).await
+        {
+            assert!(Instant::now() < deadline, "{error}");
+            exchange(&mut connections[0], &creation(1)).await;
+            backoff.pause().await;
+        }
+    }
+    // Background work can only add to a count.
+    loop {
+        let copy = from_value(json!({ "source": "group-0", "dry_run": true })).unwrap();
+        let region = Region::new(&ALLOCATOR);
+        let copied = groups.copy_offsets("new".into(), copy, &caller, &consequences).await;
+        let steered = groups.reset_live_offsets("new".into(), reset(true), &caller, &consequences).await;
+        let count = region.change().allocations;
+        if copied.is_ok() && steered.is_ok() && count < GROUPS {
+            return println!("{count} allocations");
+        }
+        assert!(Instant::now() < deadline, "{count} allocations: {copied:?}, {steered:?}");
+        backoff.pause().await;
     }
 }
