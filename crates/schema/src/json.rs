@@ -1,13 +1,15 @@
 //! Writes one line of JSON, limited in size and depth. Fields keep their order, which `serde_json::Value` would not.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use anyhow::{Result, bail};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use chronik_log::search::Symbol;
 use chronik_util::screen::visible;
-use serde::Serialize;
 use serde::de::IgnoredAny;
+use serde::ser::Error;
+use serde::{Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use crate::{Inconclusive, scalars};
@@ -29,9 +31,36 @@ pub(crate) enum Purpose {
     Search,
 }
 
+/// One line of JSON, in which control characters are escaped. Unlike a `RawValue`, it is not parsed again to be printed.
+#[derive(Debug, Clone)]
+pub struct JsonLine(String);
+
+impl JsonLine {
+    /// The text.
+    pub fn get(&self) -> &str {
+        &self.0
+    }
+
+    pub(crate) fn parse(&self) -> serde_json::Result<&RawValue> {
+        serde_json::from_str(&self.0)
+    }
+}
+
+impl fmt::Display for JsonLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl Serialize for JsonLine {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.parse().map_err(S::Error::custom)?.serialize(serializer)
+    }
+}
+
 /// The result of a [`Json`].
 pub(crate) struct JsonText {
-    pub data: Box<RawValue>,
+    pub data: JsonLine,
     pub is_invalid: bool,
 }
 
@@ -151,10 +180,8 @@ impl Json {
     }
 
     pub fn finish(self) -> Result<JsonText> {
-        Ok(JsonText {
-            data: RawValue::from_string(visible(str::from_utf8(&self.text)?).into_owned())?,
-            is_invalid: self.is_invalid,
-        })
+        let data = JsonLine(visible(str::from_utf8(&self.text)?).into_owned());
+        Ok(JsonText { data, is_invalid: self.is_invalid })
     }
 
     fn open(&mut self, bracket: &[u8]) -> Outcome {

@@ -33,10 +33,10 @@ use chronik_log::RecordHeader;
 use chronik_util::screen::{shortened, visible};
 use parking_lot::Mutex;
 use serde::Serialize;
-use serde_json::value::RawValue;
 
 use crate::cache::{Cache, Entry, Lookup};
 use crate::evidence::{Evidence, Subjects, Verdict};
+pub use crate::json::JsonLine;
 use crate::json::Purpose;
 pub use crate::page::{Page, RawRecord};
 use crate::protobuf::local::LocalSchemas;
@@ -65,8 +65,8 @@ pub struct Decoded {
     /// Whether it was decoded with a local file, and not with the registry's schema.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub local: bool,
-    /// One line of JSON, in which control characters are escaped.
-    pub data: Box<RawValue>,
+    /// The content.
+    pub data: JsonLine,
     /// Why the schema may not be the writer's: one line, in which control characters are escaped.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,

@@ -81,7 +81,8 @@ pub async fn matches(
     }
     if let Some(decoded) = page.decode_for_search(index).await {
         let decoded = decoded.map_err(|undecoded| NotCompared::Failed(undecoded.error))?;
-        return match (meets_all(conditions, &decoded.data, decoded.format)?, decoded.warning) {
+        let json = decoded.data.parse().map_err(|error| NotCompared::Failed(error.to_string()))?;
+        return match (meets_all(conditions, json, decoded.format)?, decoded.warning) {
             // With the writer's schema, the value might match.
             (false, Some(warning)) => Err(NotCompared::Failed(warning)),
             (is_match, _) => Ok(is_match),
