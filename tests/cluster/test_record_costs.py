@@ -1,8 +1,10 @@
 """The requests and records that topic produce and topic search need, and their results with large batches."""
 
+import collections
 import json
 import re
 import signal
+import time
 import urllib.error
 import urllib.request
 
@@ -186,8 +188,15 @@ def test_each_batch_of_a_request_has_its_own_result_and_is_stored_once(cluster, 
 def test_batches_whose_shared_response_is_lost_are_repeated_and_stored_once(single, topic):
     create(single, topic, 20)
     via = Via(single.nodes[0])
-    via.proxy.loses = lambda path: path.endswith("/records/batches")
+    ended = collections.defaultdict(list)
+
+    def loses(path):
+        ended[path.rpartition("/")[2]].append(time.monotonic())
+        return path.endswith("/records/batches")
+
+    via.proxy.loses = loses
     with via.proxy:
         run(single, "produce", topic, "-K", ":", stdin=keyed(1000), nodes=[via])
-    assert any("/records/write" in request for request in via.writes)
+    # The pause lets an election end. Without it, the repetition would try every node, including one that hangs.
+    assert ended["write"][0] - ended["batches"][0] >= 0.2
     assert written(single, topic) == list(range(1, 1001))

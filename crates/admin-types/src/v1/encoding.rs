@@ -3,6 +3,7 @@
 //! MessagePack has the fields of the JSON, but keys, values and headers are plain bytes. Escaping them for JSON and
 //! reading them back takes more CPU time than the rest of a read or a write.
 
+use rmp_serde::decode::Error as DecodeError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -30,11 +31,19 @@ pub enum EncodingError {
     #[error(transparent)]
     Encode(#[from] rmp_serde::encode::Error),
     /// An error of reading MessagePack.
-    #[error(transparent)]
-    Decode(#[from] rmp_serde::decode::Error),
+    #[error("{}", in_words(.0))]
+    Decode(#[from] DecodeError),
     /// The body has more than one value.
     #[error("further bytes follow the first value")]
     TrailingBytes,
+}
+
+fn in_words(error: &DecodeError) -> String {
+    match error {
+        DecodeError::InvalidMarkerRead(_) | DecodeError::InvalidDataRead(_) => "it ends too early".into(),
+        DecodeError::TypeMismatch(_) => "a value has the wrong type".into(),
+        other => other.to_string(),
+    }
 }
 
 impl Encoding {
@@ -49,8 +58,9 @@ impl Encoding {
     /// Returns MessagePack if a `Content-Type` or an `Accept` header names it first, and otherwise JSON.
     pub fn of_header(value: Option<&[u8]>) -> Self {
         let first = value.and_then(|value| value.split(|byte| b",;".contains(byte)).next());
+        let names = [Self::MessagePack.media_type(), "application/msgpack", "application/x-msgpack"];
         let is_named =
-            |name: &[u8]| name.trim_ascii().eq_ignore_ascii_case(Self::MessagePack.media_type().as_bytes());
+            |name: &[u8]| names.iter().any(|it| name.trim_ascii().eq_ignore_ascii_case(it.as_bytes()));
         if first.is_some_and(is_named) { Self::MessagePack } else { Self::Json }
     }
 
@@ -72,7 +82,7 @@ impl Encoding {
         let value = T::deserialize(&mut reader)?;
         // The reader does not report its position. It fails to read the marker of a next value only at the end.
         match <()>::deserialize(&mut reader) {
-            Err(rmp_serde::decode::Error::InvalidMarkerRead(_)) => Ok(value),
+            Err(DecodeError::InvalidMarkerRead(_)) => Ok(value),
             _ => Err(EncodingError::TrailingBytes),
         }
     }
@@ -126,6 +136,7 @@ mod tests {
             ("application/vnd.msgpack", Encoding::MessagePack),
             (" Application/VND.msgpack ; v=1, application/json", Encoding::MessagePack),
             ("application/json, application/vnd.msgpack;q=0.5", Encoding::Json),
+            ("application/x-msgpack", Encoding::MessagePack),
             ("*/*", Encoding::Json),
         ] {
             assert_eq!(Encoding::of_header(Some(header.as_bytes())), expected, "{header}");

@@ -9,6 +9,7 @@ use chronik_admin_types::v1::{
 use chronik_admin_types::{NodeState, OperationView};
 use chronik_metadata::{GroupId, LOSS_REPORTED_MS, METADATA_GROUP};
 use chronik_util::CommandLine;
+use chronik_util::units::count;
 
 use super::access::about_access;
 use super::automation::about_automation;
@@ -359,12 +360,12 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         .reports
         .iter()
         .filter(|(_, known)| known.node.damaged > 0)
-        .map(|(node, known)| Affected::node(*node).with(format!("{} replicas", known.node.damaged)))
+        .map(|(node, known)| Affected::node(*node).with(count(known.node.damaged, "replica")))
         .collect();
     findings.add_listed(
         FindingCode::DamagedReplicas,
         damaged,
-        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see the node's log. Other replicas rebuild them; `recover` lists the partitions where they cannot"),
+        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see `events` and the node's log. Other replicas rebuild them. If a partition has no others, add some with `partition move` before its node restarts. `recover` lists the partitions without a majority"),
         "node list",
     );
     about_rejected_records(findings, snapshot);

@@ -203,9 +203,13 @@ fn a_stalled_disk_holds_a_limited_number_of_the_threads_that_load_ahead() {
         threads: Threads::Writer,
         ..Options::with_file_size(8 << 20)
     };
-    let (open, groups) = (|| Wal::open(Path::new("/wal"), options.clone()).unwrap().0, 0..=MAX_LOADS as u64);
+    let (open, groups) =
+        (|| Wal::open(Path::new("/wal"), options.clone()).unwrap().0, 1..=MAX_LOADS as u64 + 1);
     let wal = open();
-    groups.clone().for_each(|group| append(&wal.group(group), expected(0..3 * STEP)));
+    for log in groups.clone().map(|group| wal.group(group)) {
+        append(&log, expected(0..3 * STEP));
+        log.save_committed(expected(0..3 * STEP).pop().unwrap().id).unwrap();
+    }
     wal.close().unwrap();
     drop(wal);
     let wal = open();

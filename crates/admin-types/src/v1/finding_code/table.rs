@@ -62,8 +62,9 @@ finding_codes! {
     /// error.
     ///
     /// Check the disk and log. Repair is automatic if two other replicas are in sync. If the partition has only
-    /// two replicas, move the corrupt replica to another node. `chronikctl recover` lists the partitions that
-    /// have no majority left.
+    /// two replicas, move the corrupt replica to another node. If it has only one, add replicas with
+    /// `chronikctl partition move` before the node restarts, because the node may still have the damaged records in
+    /// memory. `chronikctl recover` lists the partitions that have no majority left.
     DamagedReplicas: Critical, NodeReports, Whole;
     /// Replicas hold different records despite valid checksums. This is only a warning if a majority agrees.
     ///

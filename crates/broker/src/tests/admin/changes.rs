@@ -148,6 +148,9 @@ async fn offsets_are_reset_to_a_place_whose_number_may_be_text() {
     let served = Served::start_with_orders("").await;
     let record = r#"{"partition": 0, "records": [{"value": "v"}]}"#;
     assert_eq!(served.post("/admin/v1/topics/orders/records/write", record).await.status, 200);
+    let shift = r#"{"topics": ["orders"], "to": {"shift_by": -1}}"#;
+    let unknown = served.post("/admin/v1/groups/misspelt/reset-offsets", shift).await;
+    assert!(unknown.status == 409 && unknown.body.contains("no committed offset"), "{}", unknown.body);
     for (to, offset, out_of_range) in [
         (json!("latest"), 1, None),
         (json!({ "offset": "1152921504606846976" }), 1, Some(1_i64 << 60)),

@@ -151,6 +151,12 @@ impl Writer<'_> {
         if self.producer.has_extended_writes && self.producer.producer_id.is_some() {
             let requests = stream::iter(shared_requests(&mut batches));
             requests.for_each_concurrent(PARALLEL_REQUESTS, |batches| self.write_together(batches)).await;
+            let has_failed =
+                |batch: &Batch| batch.bytes <= BATCH_BYTES && !matches!(batch.shared, Some(Ok(_)));
+            // An immediate attempt would find no leader yet, and go on to a node that may hang.
+            if !self.stop.get() && batches.iter().any(has_failed) {
+                tokio::time::sleep(PAUSE).await;
+            }
         }
         let finish = async |Batch { lines, request, shared, .. }| {
             let outcome = match shared.transpose() {

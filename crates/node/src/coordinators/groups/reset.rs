@@ -69,6 +69,12 @@ impl ConsumerGroups {
             to,
             caller,
         )?;
+        if selected.is_empty() && matches!(to, ResetTo::ShiftBy(_)) {
+            let detail = format!("group '{group}' has no committed offset to shift in these topics");
+            let remedy =
+                "check the names with chronikctl group list, or reset it to earliest, latest or an offset";
+            return Err(conflict(NothingCommitted, detail, remedy));
+        }
         let raft_groups: Vec<GroupId> = selected.iter().map(|s| s.group).collect();
         let (bounds, _unknown) = self.confirmed_bounds(&raft_groups, Timeouts::DEFAULT).await.split();
         let (mut changes, mut starts) =
