@@ -217,17 +217,19 @@ fn a_stalled_disk_holds_a_limited_number_of_the_threads_that_load_ahead() {
         complete(&wal.group(group), from..3 * STEP, FETCH).unwrap();
     }
 
-    let (sender, requests) = mpsc::channel();
+    let (sender, loaded) = mpsc::channel();
     std::thread::scope(|scope| {
         let _stall = disk.stall_direct_io();
         for log in groups.map(|group| wal.group(group)) {
             let (load, sender) =
                 (|log: &GroupLog| log.consume_ahead(2 * STEP..3 * STEP, FETCH), sender.clone());
-            scope.spawn(move || sender.send(log.metered(Activity::Replay, load).1.traffic.requests));
+            scope.spawn(move || {
+                sender.send(log.metered(Activity::Replay, load).1.traffic.bytes / FETCH as u64)
+            });
         }
-        assert_eq!(requests.recv_timeout(Duration::from_mins(1)), Ok(0));
+        assert_eq!(loaded.recv_timeout(Duration::from_mins(1)), Ok(0));
     });
-    assert_eq!(requests.try_iter().collect::<Vec<_>>(), [1; MAX_LOADS]);
+    assert_eq!(loaded.try_iter().collect::<Vec<_>>(), [1; MAX_LOADS]);
 }
 
 #[test]
