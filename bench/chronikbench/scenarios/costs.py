@@ -26,8 +26,8 @@ OF_THREADS = (BUSIEST, BUSIEST_SHARE, THREAD_LIMIT, SWITCHES, REQUEST_SIZE)
 REPLICAS = 3
 
 
-# Followers may still write when a quorum has acknowledged: their work counts too.
-QUIET_SECONDS, QUIET_BYTES, QUIET_LIMIT = 0.5, 64 << 10, 30
+# Followers may still write when a quorum has acknowledged: their work counts too. So does sorting, which can take minutes.
+QUIET_SECONDS, QUIET_BYTES, QUIET_LIMIT = 0.5, 64 << 10, 600
 
 
 class Spent:

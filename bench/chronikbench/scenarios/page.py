@@ -12,7 +12,7 @@ from chronikbench.load.franz import Load
 from chronikbench.results import Case, Goal, Metric
 from chronikbench.scenarios import costs, flush_probe, topics
 from chronikbench.scenarios.archive import at_leader
-from chronikbench.systems.chronik import UNSORTED, total
+from chronikbench.systems.chronik import UNSORTED, Chronik, total
 
 import wire
 from waiting import Failed, until
@@ -35,7 +35,7 @@ PACED = Load(100, keyed=True, rate=5000)
 # The seconds of each load in one cycle of the warm-up.
 WARMING_SECONDS = 6
 TAIL_CONSUMERS = 10
-SORTING_SECONDS = 600
+READS = 3
 DISPLACING_BYTES = 1_000_000_000
 CONNECTING_SECONDS = 0.5
 RETENTION_CHECK_MS = 5000
@@ -171,10 +171,24 @@ def write(run, cluster, topic, load, size):
     topics.make(run, cluster, topic, load.partitions)
     records = franz.fill(cluster, topic, load, size).records
     calls.verify_arrived(cluster, topic, records)
-    # Sorting pauses between its passes, so a quiet disk does not show that it has ended.
-    until(lambda: not total(cluster, UNSORTED), "sorting ends", SORTING_SECONDS, 0.5)
-    costs.wait_written(cluster, SORTING_SECONDS)
+    costs.wait_written(cluster)
     return records
+
+
+def write_older(run, cluster, load):
+    """Writes the topics `older` and `between`, and returns the records of the first once they are sorted."""
+    records = write(run, cluster, "older", load, run.settings.older_bytes)
+    write(run, cluster, "between", LARGE, DISPLACING_BYTES)
+    # The last pass of sorting begins two minutes later, so a quiet disk does not show that it has ended.
+    until(lambda: not total(cluster, UNSORTED), "sorting ends", costs.QUIET_LIMIT, 0.5)
+    costs.wait_written(cluster)
+    return records
+
+
+def medians(measure):
+    """Writing and sorting the records takes minutes, so a round reads them several times."""
+    results = [measure() for _ in range(READS)]
+    return {name: statistics.median(result[name] for result in results) for name in results[0]}
 
 
 def measure_reads(cluster, topic, records, seconds, rate, cpu):
@@ -192,28 +206,40 @@ def measure_reads(cluster, topic, records, seconds, rate, cpu):
     }
 
 
-def measure_older_reads(run, cluster, records):
+def measure_older_reads(run, cluster, records, partitions):
     """Reads the topic `older` from the disk and then from the page cache, and deletes it and `between`."""
-    cluster.forget_cached_files()
-    run.fill_page_cache()
-    uncached = measure_reads(cluster, "older", records, 0, UNCACHED, UNCACHED_CPU)
-    # Chronik puts records into the page cache only when they are read for the second time.
-    franz.consume(cluster, "older", records)
-    cached = measure_reads(cluster, "older", records, run.settings.read_seconds, CACHED, CACHED_CPU)
+
+    def measure():
+        # Chronik puts records into the page cache only when they are read for the second time. A restart makes them new again.
+        if isinstance(cluster, Chronik):
+            for node in cluster.nodes:
+                node.stop()
+            cluster.start()
+            cluster.wait_ready()
+            calls.wait_in_sync(cluster, "older", partitions)
+            costs.wait_written(cluster)
+        cluster.forget_cached_files()
+        run.fill_page_cache()
+        uncached = measure_reads(cluster, "older", records, 0, UNCACHED, UNCACHED_CPU)
+        franz.consume(cluster, "older", records)
+        return measure_reads(cluster, "older", records, run.settings.read_seconds, CACHED, CACHED_CPU) | uncached
+
+    figures = medians(measure)
     for topic in ("older", "between"):
         calls.delete_topic(cluster, topic, topics.CREATE_SECONDS)
-    return cached | uncached
+    return figures
 
 
 def read(run):
     """The older topic is read after it has left a broker's own cache."""
     with run.cluster(warm=warm_up) as cluster:
-        older = write(run, cluster, "older", Load(10), run.settings.older_bytes)
-        write(run, cluster, "between", LARGE, DISPLACING_BYTES)
+        older = write_older(run, cluster, Load(10))
         records = write(run, cluster, TOPIC, Load(10), run.settings.recent_bytes)
-        recent = measure_reads(cluster, TOPIC, records, run.settings.read_seconds, RECENT, RECENT_CPU)
+        recent = medians(lambda: measure_reads(cluster, TOPIC, records, run.settings.read_seconds, RECENT, RECENT_CPU))
         del recent[READ_PER_BYTE.name]
-        return measure_older_reads(run, cluster, older) | recent
+        # Otherwise it would be sorted during the next reads.
+        calls.delete_topic(cluster, TOPIC, topics.CREATE_SECONDS)
+        return measure_older_reads(run, cluster, older, 10) | recent
 
 
 def read_single_records(partitions, run):
@@ -225,9 +251,8 @@ def read_single_records(partitions, run):
 def replay_many_partitions(run):
     """A node has more records for the consumer than fit into one response."""
     with run.cluster(warm=warm_up) as cluster:
-        records = write(run, cluster, "older", Load(MANY_PARTITIONS, keyed=True), run.settings.older_bytes)
-        write(run, cluster, "between", LARGE, DISPLACING_BYTES)
-        return measure_older_reads(run, cluster, records)
+        records = write_older(run, cluster, Load(MANY_PARTITIONS, keyed=True))
+        return measure_older_reads(run, cluster, records, MANY_PARTITIONS)
 
 
 def case(name, metrics, measure, with_tls=False):

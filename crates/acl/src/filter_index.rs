@@ -62,24 +62,25 @@ mod tests {
     const TEXT: &str = "[ab*]{1,2}";
 
     proptest! {
-            #[test]
-            fn the_index_selects_what_a_scan_selects(
-                entries in vec((TEXT, TEXT, TEXT, any::<bool>()), 0..60),
-                (name, principal, host) in (option::of(TEXT), option::of(TEXT), option::of(TEXT)),
-                pattern in 0..3_usize,
-            ) {
-                let binding = |(name, principal, host, is_prefix)| {
-                    let pattern = if is_prefix { PatternType::Prefixed } else { PatternType::Literal };
-                    let resource = Pattern { kind: ResourceType::Topic, name, pattern };
-                    Binding { resource, principal, host, operation: Operation::Read, permission: Permission::Allow }
-                };
-                let bindings: Vec<_> = entries.into_iter().map(binding).collect();
-                let patterns = [PatternFilter::Any, PatternFilter::Match, PatternFilter::Only(PatternType::Literal)];
-                let filter = Filter { name, principal, host, pattern: patterns[pattern], ..Filter::default() };
-                let scanned: Vec<_> = bindings.iter().filter(|binding| filter.matches(binding)).collect();
-                for filters in [MAX_SCANS, MAX_SCANS + 1] {
-     prop_assert_eq!(&FilterIndex::new(&bindings, filters).select(&filter).collect::<Vec<_>>(), &scanned);
-    }
+        #[test]
+        fn the_index_selects_what_a_scan_selects(
+            entries in vec((TEXT, TEXT, TEXT, any::<bool>()), 0..60),
+            (name, principal, host) in (option::of(TEXT), option::of(TEXT), option::of(TEXT)),
+            pattern in 0..3_usize,
+        ) {
+            let binding = |(name, principal, host, is_prefix)| {
+                let pattern = if is_prefix { PatternType::Prefixed } else { PatternType::Literal };
+                let resource = Pattern { kind: ResourceType::Topic, name, pattern };
+                Binding { resource, principal, host, operation: Operation::Read, permission: Permission::Allow }
+            };
+            let bindings: Vec<_> = entries.into_iter().map(binding).collect();
+            let patterns = [PatternFilter::Any, PatternFilter::Match, PatternFilter::Only(PatternType::Literal)];
+            let filter = Filter { name, principal, host, pattern: patterns[pattern], ..Filter::default() };
+            let scanned: Vec<_> = bindings.iter().filter(|binding| filter.matches(binding)).collect();
+            for filters in [MAX_SCANS, MAX_SCANS + 1] {
+                let index = FilterIndex::new(&bindings, filters);
+                prop_assert_eq!(&index.select(&filter).collect::<Vec<_>>(), &scanned);
             }
         }
+    }
 }
