@@ -30,7 +30,7 @@ ATTACH_SECONDS, PRINT_SECONDS = 10, 300
 
 
 def attached(command):
-    """The running perf; None if it has exited, as it does when a thread ends while it attaches."""
+    """The running perf; None if it has exited at once."""
     perf = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         perf.wait(0.5)
