@@ -1,4 +1,4 @@
-//! The connections of the admin API. Everything about them is limited: their number, their lifetime, the time
+//! The connections of the admin API and of the schema registry. Everything about them is limited: their number, their lifetime, the time
 //! for the TLS handshake, and the size of the request head. Only routes that change something read a body, of
 //! at most [`MAX_BODY`](chronik_admin_types::v1::MAX_BODY) bytes and within the lifetime of the connection. When the
 //! maximum number of connections is reached, one of the [`Unauthenticated`] connections is evicted. Writes of
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use chronik_tls::Tls;
+use chronik_tls::{Certificate, Tls, client_certificate};
 use chronik_util::login_queue::{LoginQueue, Ticket};
 use chronik_util::unauthenticated::{ConnectionHandle, Unauthenticated};
 use hyper::Request;
@@ -41,12 +41,19 @@ pub(super) struct Limits {
     pub connections: usize,
     /// Time for the request head, and the same time before that for the TLS handshake.
     pub head: Duration,
-    /// Time for a whole connection, which carries a single request. Streams are exempt.
+    /// Time for a whole connection. Streams are exempt.
     pub connection: Duration,
+    /// Whether a connection may carry several requests, while fewer than half of the connections are open. `head` then
+    /// also limits the time between them.
+    pub keep_alive: bool,
 }
 
-pub(super) const LIMITS: Limits =
-    Limits { connections: 128, head: Duration::from_secs(5), connection: Duration::from_secs(30) };
+pub(super) const LIMITS: Limits = Limits {
+    connections: 128,
+    head: Duration::from_secs(5),
+    connection: Duration::from_secs(30),
+    keep_alive: false,
+};
 
 /// Serves on a listener until `stop` is cancelled; then open connections are dropped. `router` is called for each
 /// connection.
@@ -81,6 +88,8 @@ pub(super) async fn serve_within(
         }
         let handle = unauthenticated.register(peer.ip());
         let tls = tls.clone().map(|tls| (tls, handshakes.ticket()));
+        let limits =
+            Limits { keep_alive: limits.keep_alive && connections.len() < limits.connections / 2, ..limits };
         let serving = serve_one(stream, peer.ip(), handle.clone(), tls, router(), limits);
         connections.spawn(async move {
             tokio::select! {
@@ -110,14 +119,17 @@ async fn serve_one(
     router: Router,
     limits: Limits,
 ) {
-    let Some((tls, ticket)) = tls else { return respond(stream, peer, handle, router, limits).await };
+    let Some((tls, ticket)) = tls else { return respond(stream, peer, None, handle, router, limits).await };
     let handshake = async move {
         // A silent connection stays out of the queue.
         stream.readable().await?;
         ticket.handshake(Box::pin(tls.accept(stream))).await
     };
     match timeout(limits.head, handshake).await {
-        Ok(Ok(stream)) => respond(stream, peer, handle, router, limits).await,
+        Ok(Ok(stream)) => {
+            let certificate = client_certificate(&stream);
+            respond(stream, peer, certificate, handle, router, limits).await;
+        }
         Ok(Err(error)) => tracing::debug!(%peer, %error, "TLS handshake with an admin API client failed"),
         Err(_) => tracing::debug!(%peer, "TLS handshake with an admin API client timed out"),
     }
@@ -126,6 +138,7 @@ async fn serve_one(
 async fn respond(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     peer: IpAddr,
+    certificate: Option<Certificate>,
     handle: Arc<ConnectionHandle>,
     router: Router,
     limits: Limits,
@@ -137,13 +150,16 @@ async fn respond(
         request.extensions_mut().insert(PeerAddress(peer));
         request.extensions_mut().insert(handle.clone());
         request.extensions_mut().insert(endless.clone());
+        if let Some(certificate) = &certificate {
+            request.extensions_mut().insert(certificate.clone());
+        }
         router.call(request)
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(limits.head)
         .max_buf_size(MAX_HEAD)
-        .keep_alive(false)
+        .keep_alive(limits.keep_alive)
         .serve_connection(TokioIo::new(stream), service);
     let mut connection = pin!(connection);
     let ended = match timeout(limits.connection, &mut connection).await {
@@ -153,6 +169,10 @@ async fn respond(
             ended = &mut connection => ended,
             () = outlived(&is_endless, limits.head) => return tracing::debug!("closed a stream whose client stopped reading"),
         },
+        Err(_) if limits.keep_alive => {
+            connection.as_mut().graceful_shutdown();
+            timeout(limits.head, connection).await.unwrap_or(Ok(()))
+        }
         Err(_) => return tracing::debug!("an admin API connection timed out"),
     };
     if let Err(error) = ended {

@@ -54,6 +54,43 @@ fn push_hex(out: &mut String, byte: u8) {
     out.push(DIGITS[usize::from(byte & 0xf)] as char);
 }
 
+/// Indents JSON, or its beginning. Only white space changes: the order of fields and the digits of numbers stay.
+/// Each line is returned as its indented field name, if it has one, and the rest. Nothing is escaped.
+pub fn indented_json(json: &str, max_lines: usize) -> Vec<(String, String)> {
+    const MAX_DEPTH: usize = 16;
+    let mut rows = Vec::new();
+    let (mut name, mut text) = (String::new(), String::new());
+    let (mut depth, mut in_string, mut is_escaped) = (0_usize, false, false);
+    let mut previous = None;
+    for letter in json.chars() {
+        if in_string {
+            (in_string, is_escaped) = (is_escaped || letter != '"', !is_escaped && letter == '\\');
+            text.push(letter);
+            continue;
+        }
+        if letter.is_ascii_whitespace() {
+            continue;
+        }
+        let (follows_opening, closes) = (matches!(previous, Some('{' | '[')), matches!(letter, '}' | ']'));
+        depth = (depth + usize::from(follows_opening)).saturating_sub(usize::from(closes));
+        // An empty object or array stays in one line.
+        if follows_opening != closes || previous == Some(',') {
+            rows.push((std::mem::take(&mut name), text));
+            if rows.len() >= max_lines {
+                return rows;
+            }
+            text = "  ".repeat(depth.min(MAX_DEPTH));
+        }
+        text.push(letter);
+        if letter == ':' {
+            name = std::mem::take(&mut text) + " ";
+        }
+        (in_string, previous) = (letter == '"', Some(letter));
+    }
+    rows.push((name, text));
+    rows
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

@@ -29,6 +29,8 @@ const ABOVE_THE_CORE: &[&str] = &[
     "chronik-maintenance",
     "chronik-node",
     "chronik-operations",
+    "chronik-registry-service",
+    "chronik-schema",
     "chronik-simulator",
     "chronik-status",
     "chronik-tui",

@@ -7,7 +7,7 @@ use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Layer, Origin, Setting};
 use super::resolve::{Result, contradiction, value};
 use super::{
-    ALL_INTERFACES, Advertised, Formation, KafkaListener, LEGACY_ADMIN_PORT, Listeners, Peer, admin_port,
+    ALL_INTERFACES, Advertised, Formation, LEGACY_ADMIN_PORT, Listeners, NodeConfig, Peer, admin_port,
     settings,
 };
 use chronik_util::{HostPort, is_local_host};
@@ -238,12 +238,8 @@ pub(super) fn is_everywhere(host: &str) -> bool {
 }
 
 /// Checks that no two services of this node use the same port of the same host.
-pub(super) fn check_listeners(
-    layer: &Layer,
-    bind: &Listeners,
-    further: &[KafkaListener],
-    formation: &Formation,
-) -> Result<()> {
+pub(super) fn check_listeners(config: &NodeConfig, origin: &Origin) -> Result<()> {
+    let NodeConfig { bind, further_listeners: further, formation, .. } = config;
     let shared = matches!(formation, Formation::Seeds(_));
     let mut services = vec![("Kafka", &bind.kafka)];
     services.extend(further.iter().map(|listener| (listener.name.as_str(), &listener.bind)));
@@ -252,9 +248,11 @@ pub(super) fn check_listeners(
         services.push(("Raft", &bind.raft));
     }
     services.extend(bind.admin.iter().map(|admin| ("admin", admin)));
-    let probe_port = layer.declared.get(&settings::PROBE_PORT);
+    let probe_port = config.get(&settings::PROBE_PORT);
     let probes = bind.admin.first().filter(|_| probe_port != 0).map(|admin| admin.with_port(probe_port));
     services.extend(probes.iter().map(|probes| ("probes", probes)));
+    let registry = config.registry_listener();
+    services.extend(registry.iter().map(|registry| ("the schema registry", &registry.bind)));
     for (position, (name, address)) in services.iter().enumerate() {
         let clash = |other: &&(&str, &HostPort)| {
             let same_host =
@@ -263,7 +261,7 @@ pub(super) fn check_listeners(
         };
         if let Some((other, _)) = services.iter().take(position).find(clash) {
             return contradiction(
-                origin_of_ports(layer),
+                origin,
                 format!("this node would listen on port {} for both {other} and {name}", address.port),
                 "give one of them another port under [bind]",
             );
@@ -273,7 +271,7 @@ pub(super) fn check_listeners(
 }
 
 /// Returns the setting that most likely decided a port, for an error message.
-fn origin_of_ports(layer: &Layer) -> &Origin {
+pub(super) fn origin_of_ports(layer: &Layer) -> &Origin {
     let bind = &layer.bind;
     let bound =
         [&bind.kafka, &bind.wal, &bind.raft, &bind.admin].into_iter().flatten().map(|set| &set.origin);

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use chronik_util::HostPort;
+
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Located, Origin, Setting};
 use super::outside::{Environment, boolean, host, whole_number};
-use super::section::Section;
+use super::section::{Section, parse};
 use super::settings::ALL;
 use super::{LogLevels, Secret, client_racks, log_level};
 
@@ -45,6 +47,8 @@ pub(super) enum Values {
     Text,
     /// A host name or an IP address, which may contain placeholders.
     Host,
+    /// `host:port`, which may contain placeholders.
+    Address,
     /// A log level, and levels for modules.
     LogLevels,
     /// Address ranges with their racks.
@@ -87,6 +91,7 @@ from_value! {
     usize: Integer => |n| usize::try_from(n).ok(),
     Duration: Integer => |ms| u64::try_from(ms).ok().map(Duration::from_millis),
     Option<String>: Text => |text| Some(Some(text)),
+    Option<HostPort>: Text => |text: String| Some(text.parse().ok()),
     Option<Secret>: Secret => |secret| Some(Some(secret)),
 }
 
@@ -120,6 +125,7 @@ impl Declaration {
             Values::LogLevels => wrap(section.text(key)?.map(log_level::read).transpose()?, Value::Text),
             Values::ClientRacks => wrap(section.text(key)?.map(client_racks::read).transpose()?, Value::Text),
             Values::Host => wrap(section.expanded(key)?.map(host).transpose()?, Value::Text),
+            Values::Address => wrap(section.address(key)?, address),
             Values::Secret => {
                 let Some(origin) = section.origin_of(key) else { return Ok(None) };
                 let remedy =
@@ -144,6 +150,10 @@ impl Declaration {
             Values::LogLevels => wrap(text.map(log_level::read).transpose()?, Value::Text),
             Values::ClientRacks => wrap(text.map(client_racks::read).transpose()?, Value::Text),
             Values::Host => wrap(environment.expanded(self.variable)?.map(host).transpose()?, Value::Text),
+            Values::Address => {
+                let text = environment.expanded(self.variable)?;
+                wrap(text.map(|text| parse(text, "write it as host:port")).transpose()?, address)
+            }
             Values::Secret => wrap(text.map(secret).transpose()?, Value::Secret),
         })
     }
@@ -154,7 +164,12 @@ impl Declaration {
                 Some(Value::Integer(default))
             }
             Values::Boolean(default) => Some(Value::Boolean(default)),
-            Values::Text | Values::Host | Values::LogLevels | Values::ClientRacks | Values::Secret => None,
+            Values::Text
+            | Values::Host
+            | Values::Address
+            | Values::LogLevels
+            | Values::ClientRacks
+            | Values::Secret => None,
         }
     }
 
@@ -269,6 +284,10 @@ pub(super) fn either<T>(key: &str, top: Setting<T>, inner: Setting<T>) -> Result
 
 fn wrap<T>(setting: Setting<T>, variant: fn(T) -> Value) -> Setting<Value> {
     setting.map(|set| Located::new(variant(set.value), set.origin))
+}
+
+fn address(address: HostPort) -> Value {
+    Value::Text(address.to_string())
 }
 
 fn secret(text: Located<String>) -> Result<Located<Secret>, ConfigError> {

@@ -42,8 +42,10 @@ impl NodeConfig {
         if self.get(&settings::INSECURE) {
             return Vec::new();
         }
-        let for_clients = self.kafka_listeners().into_iter().map(|listener| OpenPort {
-            service: format!("Kafka ({})", listener.name),
+        let kafka = self.kafka_listeners().into_iter().map(|it| (format!("Kafka ({})", it.name), it));
+        let registry = self.registry_listener().map(|it| ("schema registry".to_owned(), it));
+        let for_clients = kafka.chain(registry).map(|(service, listener)| OpenPort {
+            service,
             lacks_tls: listener.tls.is_none(),
             lacks_log_in: !listener.requires_login(),
             at: listener.bind,
@@ -76,7 +78,8 @@ impl NodeConfig {
             return Vec::new();
         }
         let bypass = if self.has_access_control() { self.unauthenticated_nodes() } else { None };
-        self.kafka_listeners().iter().filter_map(readable_credentials).chain(bypass).collect()
+        let registry = self.registry_listener().and_then(|it| readable_registry_credentials(&it));
+        self.kafka_listeners().iter().filter_map(readable_credentials).chain(registry).chain(bypass).collect()
     }
 
     /// Whether the node applies ACLs, or a client can log in on one of its listeners.
@@ -105,6 +108,17 @@ impl NodeConfig {
         );
         Some(ConfigError::new(Kind::Missing, &Origin::Nowhere, problem, remedy))
     }
+}
+
+/// HTTP has no SCRAM, so the registry's clients send their passwords whatever the listener's mechanisms.
+fn readable_registry_credentials(registry: &KafkaListener) -> Option<ConfigError> {
+    let KafkaListener { name, bind, tls, sasl, .. } = registry;
+    (!sasl.is_empty() && tls.is_none() && !is_loopback(&bind.host)).then_some(())?;
+    let problem = format!(
+        "the schema registry accepts logins without TLS at {bind}, so anyone on the network path can read the credentials"
+    );
+    let remedy = format!("add tls to the listener {name}, or set insecure = true if the network is trusted");
+    Some(ConfigError::new(Kind::Contradiction, &Origin::Nowhere, problem, remedy))
 }
 
 /// Returns the error for a listener to which other hosts would send passwords or tokens without TLS.

@@ -40,6 +40,7 @@ mod placeholders;
 pub mod policy;
 mod principal_mapping;
 mod resolve;
+mod schema_registry;
 mod secrets;
 mod section;
 pub mod settings;

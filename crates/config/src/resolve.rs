@@ -6,13 +6,13 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::addresses::{check_advertised, check_listeners, is_everywhere};
+use super::addresses::{check_advertised, check_listeners, is_everywhere, origin_of_ports};
 use super::error::{ConfigError, ConfigErrorKind as Kind};
 use super::layer::{Layer, Located, Origin, Setting};
 use super::log_format::LogFormat;
 use super::policy::USUAL_REPLICATION_FACTOR;
 use super::shown::Origins;
-use super::{Formation, NodeConfig, Peer, addresses, discovery, listener, settings};
+use super::{Formation, NodeConfig, Peer, addresses, discovery, listener, schema_registry, settings};
 
 pub(super) type Result<T, E = ConfigError> = std::result::Result<T, E>;
 
@@ -24,7 +24,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     let (election_timeout, heartbeat_interval) = timing(&layer)?;
     let (bind, advertise) = addresses::resolve(&layer, &formation, node_id)?;
     let (kafka_protection, further_listeners) = listener::listeners(&layer, &advertise.kafka)?;
-    check_listeners(&layer, &bind, &further_listeners, &formation)?;
+    let ports = origin_of_ports(&layer).clone();
     check_advertised(&layer, &advertise)?;
     check_session_timeouts(&layer)?;
     let message_max_bytes = layer.declared.get(&settings::MESSAGE_MAX_BYTES);
@@ -36,7 +36,7 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
     origins.store_settings.as_mut().clone_from(&layer.object_store);
     let (oauthbearer, acl) = (layer.oauthbearer.resolve(), layer.acl.resolve()?);
     origins.oidc = layer.oidc.map(|oidc| oidc.resolve(oauthbearer.as_ref(), &acl)).transpose()?;
-    Ok(NodeConfig {
+    let config = NodeConfig {
         node_id,
         rack: declared.get(&settings::RACK),
         wal_dir: value(&layer.wal_dir, data_dir.join("wal")),
@@ -68,7 +68,10 @@ pub(super) fn resolve(layer: Layer) -> Result<NodeConfig> {
         node_tls: layer.node_tls.resolve(),
         newest_feature_level: layer.newest_feature_level.map(|level| level.value),
         origins,
-    })
+    };
+    schema_registry::check(&config, declared)?;
+    check_listeners(&config, &ports)?;
+    Ok(config)
 }
 
 /// Returns the value that was set, or else the default.

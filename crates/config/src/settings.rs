@@ -9,6 +9,8 @@
 use std::marker::PhantomData;
 use std::time::Duration;
 
+use chronik_util::HostPort;
+
 use super::declaration::{Declaration, Key, Values};
 use super::{ClientRacks, LogLevels, MAX_MESSAGE_BYTES_LIMIT, Secret};
 
@@ -63,6 +65,15 @@ declare! {
     /// A plain HTTP port that serves `/admin/live` and `/admin/ready`, on the
     /// host of `bind.admin`; 0 for none.
     PROBE_PORT: u16 = ("probe_port", "CHRONIK_PROBE_PORT", integer(0, 65_535, 0));
+
+    /// Serve the schema registry. A node opens its port only if its own configuration sets this. See schema-registry.md.
+    SCHEMA_REGISTRY_ENABLED: bool = ("schema_registry.enabled", "CHRONIK_SCHEMA_REGISTRY_ENABLED", Values::Boolean(false));
+
+    /// The Kafka listener whose TLS and logins the schema registry uses; `default` if unset.
+    SCHEMA_REGISTRY_LISTENER: Option<String> = ("schema_registry.listener", "CHRONIK_SCHEMA_REGISTRY_LISTENER", Values::Text);
+
+    /// Where the schema registry listens; if unset, on port 8081 of its Kafka listener's host.
+    SCHEMA_REGISTRY_BIND: Option<HostPort> = ("bind.schema_registry", "CHRONIK_SCHEMA_REGISTRY_BIND", Values::Address);
 
     /// Require an API key or a token for `/metrics`, which names topics, groups and clients. See security.md.
     METRICS_REQUIRE_KEY: bool = ("metrics_require_key", "CHRONIK_METRICS_REQUIRE_KEY", Values::Boolean(false));

@@ -39,6 +39,7 @@ use crate::commands::quota::QuotaCommand;
 use crate::commands::raft::RaftCommand;
 use crate::commands::recover::RecoverArgs;
 use crate::commands::restore::RestoreArgs;
+use crate::commands::schema::SchemaCommand;
 use crate::commands::top::TopArgs;
 use crate::commands::topic::{self, TopicCommand};
 use crate::commands::traffic::TrafficArgs;
@@ -94,6 +95,9 @@ pub enum Command {
     /// List, describe, reset and delete consumer groups
     #[command(subcommand)]
     Group(GroupCommand),
+    /// List, compare, check, register and delete schemas; find them in records
+    #[command(subcommand)]
+    Schema(SchemaCommand),
     /// List the connections of Kafka clients
     #[command(subcommand)]
     Client(ClientCommand),
@@ -121,7 +125,7 @@ pub enum Command {
     Events(EventsArgs),
     /// Show the audit log: who requested each change, and the result
     Audit(AuditArgs),
-    /// Revert an audited change of settings, ACLs, quotas or group offsets
+    /// Revert an audited change of settings, ACLs, quotas, schemas or group offsets
     ///
     /// Exits with 10 if records or partitions are not as they were before the change, or if that is unknown.
     Undo(UndoArgs),
@@ -139,12 +143,12 @@ pub enum Command {
     /// List, create and delete ACLs for Kafka clients
     #[command(subcommand)]
     Acl(AclCommand),
-    /// Print the topics, users, ACLs, quotas and group settings as a YAML or TOML file
+    /// Print the topics, schemas, users, ACLs, quotas and group settings as a YAML or TOML file
     Export(ExportArgs),
     /// Compare a file with the cluster; exit with 10 if they differ
     #[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f cluster.yaml --prune -o json"]))]
     Diff(FileArgs),
-    /// Change topics, users, ACLs, quotas and group settings to match a file
+    /// Change topics, schemas, users, ACLs, quotas and group settings to match a file
     Apply(ApplyArgs),
     /// Create and renew certificates for nodes and clients
     #[command(subcommand)]
@@ -178,7 +182,7 @@ const SUBJECTS: &[(&str, &[&str])] = &[
         "Monitoring",
         &["status", "health", "top", "doctor", "events", "audit", "why", "traffic", "raft", "debug"],
     ),
-    ("Topic and client", &["topic", "partition", "group", "client", "transaction"]),
+    ("Topic and client", &["topic", "partition", "group", "schema", "client", "transaction"]),
     ("Node", &["node", "add-node", "remove-node", "rebalance", "operation", "restart-plan"]),
     ("Configuration", &["config", "export", "diff", "apply", "undo"]),
     ("Security", &["user", "acl", "quota", "key", "cert"]),
@@ -321,6 +325,7 @@ impl Command {
             Self::Topic(command) => command.run(call).await,
             Self::Partition(command) => command.run(call).await,
             Self::Group(command) => command.run(call).await,
+            Self::Schema(command) => command.run(call).await,
             Self::Client(command) => command.run(call).await,
             Self::Transaction(command) => command.run(call).await,
             Self::Raft(command) => command.run(call).await,

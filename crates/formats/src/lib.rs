@@ -4,6 +4,7 @@ pub mod avro;
 pub mod json;
 pub mod protobuf;
 mod source;
+pub mod wire;
 
 use anyhow::Result;
 use serde::Serialize;

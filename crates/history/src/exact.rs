@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_admin_types::v1::{
-    ALTER_BROKER, ALTER_QUOTA, ALTER_SETTINGS, ALTER_TOPIC, AuditAction, CREATE_ACLS, DELETE_ACLS, Hazards,
-    RESET_OFFSETS, UNSET_SETTINGS,
+    ALTER_BROKER, ALTER_QUOTA, ALTER_SETTINGS, ALTER_SUBJECT, ALTER_TOPIC, AuditAction, CREATE_ACLS,
+    DELETE_ACLS, DELETE_SCHEMA, Hazards, REGISTER_SCHEMA, RESET_OFFSETS, UNSET_SETTINGS,
 };
 use chronik_metadata::{Revision, Subject};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -29,6 +29,8 @@ pub enum ExactChange {
     },
     /// The committed offsets of a group.
     Offsets(OffsetsRevision),
+    /// The versions and settings of a subject.
+    Schemas(Box<chronik_registry::Revision>),
     /// The values were too large for the history.
     TooLarge,
     /// A newer version recorded values that this version cannot read.
@@ -53,6 +55,13 @@ impl ExactChange {
                 Subject::Acl { .. } => DELETE_ACLS.action(),
             }),
             Self::Offsets(revision) => (!revision.topics.is_empty()).then_some(RESET_OFFSETS.action()),
+            Self::Schemas(revision) => match revision.versions().next() {
+                Some((_, before, after)) if before.is_none_or(|it| it.deleted) && after.is_some() => {
+                    Some(DELETE_SCHEMA.action())
+                }
+                Some(_) => Some(REGISTER_SCHEMA.action()),
+                None => (!revision.is_empty()).then_some(ALTER_SUBJECT.action()),
+            },
             Self::TooLarge | Self::Unknown => None,
         }
     }

@@ -79,6 +79,10 @@ limits! {
         "*M*/16, at most 512 MiB",
         "new transactional ids get COORDINATOR_NOT_AVAILABLE and retry",
         "reuse transactional ids, or add memory";
+    SCHEMA_REGISTRY_BYTES "schema_registry_bytes":
+        "*M*/16, at the size of each version and 768 bytes",
+        "further schemas are rejected with the error code 42205",
+        "delete unused subjects permanently, or add memory";
     ADDRESS_SPACE_BYTES "address_space_bytes":
         "Half of `ulimit -v` or `-d`, if set, at 3 MiB for each replica of a replicated partition",
         "failovers and restarts are slower, and the node can abort if many partitions stay without a leader",

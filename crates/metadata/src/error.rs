@@ -310,6 +310,12 @@ pub enum MetadataError {
         /// Which, and what can be set.
         reason: String,
     },
+    /// Only the schema registry changes its topic.
+    #[error("{} is the topic of the schema registry: it cannot be {operation}", crate::SCHEMAS)]
+    RegistryTopic {
+        /// What cannot be done with it.
+        operation: String,
+    },
     /// A value that no correct proposer sends.
     #[error("{reason}")]
     InvalidRequest {
@@ -351,7 +357,9 @@ impl MetadataError {
             Self::MajorityLeft { .. } => ErrorCode::MajorityLeft,
             Self::LevelTooLow { .. } => ErrorCode::FeatureLevelTooLow,
             Self::LevelUnknown { .. } | Self::BrokerLacksLevel { .. } => ErrorCode::FeatureLevelUnknown,
-            Self::InternalTopic { .. } | Self::InternalTopicSetting { .. } => ErrorCode::InternalTopic,
+            Self::InternalTopic { .. } | Self::InternalTopicSetting { .. } | Self::RegistryTopic { .. } => {
+                ErrorCode::InternalTopic
+            }
             Self::InvalidRequest { .. } => ErrorCode::InvalidRequest,
         }
     }

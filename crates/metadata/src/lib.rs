@@ -81,7 +81,7 @@ pub use topic_config::{
     read_racks, retention_bytes, retention_ms, segment_ms, setting_names, tidy, validate_config,
 };
 pub use topic_name::{
-    CLUSTER_HISTORY, CONSUMER_OFFSETS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
+    CLUSTER_HISTORY, CONSUMER_OFFSETS, SCHEMAS, SHARE_GROUP_STATE, SHARE_GROUP_STATE_ID, TRANSACTION_STATE,
     is_internal,
 };
 pub use topic_selection::TopicSelection;

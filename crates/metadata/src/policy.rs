@@ -159,6 +159,16 @@ impl MetadataImage {
         &self.policy
     }
 
+    /// Whether the cluster's schema registry is enabled.
+    pub fn has_schema_registry(&self) -> bool {
+        self.policy.values.get(&Setting::SchemaRegistry) == Some(&Value::Flag(true))
+    }
+
+    /// Whether only the schema registry may write, trim or delete the topic of this name.
+    pub fn is_registry_topic(&self, name: &str) -> bool {
+        name == crate::SCHEMAS && self.has_schema_registry()
+    }
+
     /// The policy that a broker has to follow, or a new one for `None`. Until the policy begins there is none, and each
     /// broker follows its own configuration.
     pub fn policy_of(&self, broker: Option<BrokerId>) -> Option<InForce> {

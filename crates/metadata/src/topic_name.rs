@@ -17,6 +17,9 @@ pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 /// Its id in every cluster, so that a standby finds its records in an archive without reading the settings.
 pub const SHARE_GROUP_STATE_ID: Uuid = Uuid::from_u128(0x7368_6172_6567_4f75_b073_7461_7465_0001);
 
+/// The topic of the schema registry. It is not internal, so that links, backups and standbys copy it like any other.
+pub const SCHEMAS: &str = "_schemas";
+
 /// Whether the topic belongs to the brokers themselves.
 pub fn is_internal(name: &str) -> bool {
     [CONSUMER_OFFSETS, TRANSACTION_STATE, CLUSTER_HISTORY, SHARE_GROUP_STATE].contains(&name)

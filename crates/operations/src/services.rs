@@ -27,6 +27,7 @@ use chronik_node::data::records::Records;
 use chronik_node::data::topics::Topics;
 use chronik_node::data::transaction_registrar::Registrar;
 use chronik_node::data::usage::Usage;
+use chronik_registry_service::Registry;
 
 /// The services of a node. Cheap to clone.
 #[derive(Clone)]
@@ -65,6 +66,8 @@ pub struct Services {
     pub archive: Arc<Archive>,
     /// Copies topics from other clusters.
     pub links: Arc<Links>,
+    /// Serves and changes the schemas of the registry.
+    pub registry: Arc<Registry>,
     /// Looks after this node's own replicas.
     pub maintenance: Arc<Maintenance>,
     /// The counters and certificates of this node's ports.
@@ -112,6 +115,7 @@ impl Services {
         let transactions = Transactions::new(consumer_groups.clone(), registrar);
         let archive = Arc::new(Archive::new(recorder, consumer_groups.clone(), store, kept_in.clone()));
         let links = Arc::new(Links::new(consumer_groups.clone(), archive.clone(), dialer));
+        let registry = Arc::new(Registry::new(topics.clone(), consumer_groups.clone()));
         let placement =
             Arc::new(Placement::new(context.clone(), audit.clone(), loads.clone(), archive.clone()));
         let usage = Arc::new(Usage::open(context.clone(), clients.uses().clone(), kept_in.as_deref()));
@@ -143,6 +147,7 @@ impl Services {
                 topic_changes: topic_changes.clone(),
                 consumer_groups: consumer_groups.clone(),
                 dependants: dependants.clone(),
+                registry: registry.clone(),
             }),
             dependants,
             topic_changes,
@@ -157,6 +162,7 @@ impl Services {
                 scrub_states: scrub_states.clone(),
                 archive: archive.clone(),
                 links: links.clone(),
+                registry: registry.clone(),
                 tokens: access.tokens.clone(),
                 last_look: LastLook::new(life),
                 past: Memory::default(),
@@ -170,6 +176,7 @@ impl Services {
             )),
             archive,
             links,
+            registry,
             context,
             records,
             topics,

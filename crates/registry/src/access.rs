@@ -6,7 +6,7 @@ use std::fmt;
 
 use chronik_acl::Operation;
 
-use crate::{Candidate, Change, Content, Error, Query, Subject};
+use crate::{Candidate, Change, Content, Error, Query, Reference, Subject};
 
 /// What an operation applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,7 +36,8 @@ pub struct Permission {
 }
 
 impl Permission {
-    pub(crate) fn on(operation: Operation, subject: &Subject) -> Self {
+    /// An operation on a subject.
+    pub fn on(operation: Operation, subject: &Subject) -> Self {
         Self { operation, subject: Some(subject.clone()) }
     }
 
@@ -94,8 +95,11 @@ impl Change {
         match self {
             Self::Register { candidate, .. } => candidate.permissions(Operation::Write),
             // Whoever chooses ids can use up those of all subjects.
-            Self::Import(import) | Self::Restore(import) => {
+            Self::Import(import) => {
                 [import.candidate.permissions(Operation::Write), vec![settings(None)]].concat()
+            }
+            Self::Restore(earlier) => {
+                with_references(Operation::Write, &earlier.location.subject, &earlier.content.references)
             }
             Self::DeleteSubject { subject, .. } | Self::DeleteVersion { subject, .. } => {
                 vec![Permission::on(Operation::Delete, subject)]
@@ -110,21 +114,25 @@ impl Change {
 
 impl Candidate {
     fn permissions(&self, operation: Operation) -> Vec<Permission> {
-        let references =
-            self.references.iter().map(|used| Permission::on(Operation::Describe, &used.subject));
-        [Permission::on(operation, &self.subject)].into_iter().chain(references).collect()
+        with_references(operation, &self.subject, &self.references)
     }
+}
+
+fn with_references(operation: Operation, subject: &Subject, references: &[Reference]) -> Vec<Permission> {
+    let references = references.iter().map(|used| Permission::on(Operation::Describe, &used.subject));
+    [Permission::on(operation, subject)].into_iter().chain(references).collect()
 }
 
 pub(crate) fn require_all(permissions: Vec<Permission>, authorizer: Authorizer<'_>) -> Result<(), Error> {
     permissions.into_iter().try_for_each(|permission| permission.require(authorizer))
 }
 
-pub(crate) fn sees(authorizer: Authorizer<'_>, subject: &str) -> bool {
+/// Whether the caller may describe a subject.
+pub fn sees(authorizer: Authorizer<'_>, subject: &str) -> bool {
     authorizer(Operation::Describe, Resource::Subject(subject))
 }
 
 /// Whether the caller may learn the names of the subjects that a schema refers to.
-pub(crate) fn sees_references(authorizer: Authorizer<'_>, content: &Content) -> bool {
+pub fn sees_references(authorizer: Authorizer<'_>, content: &Content) -> bool {
     content.references.iter().all(|reference| sees(authorizer, &reference.subject))
 }

@@ -69,7 +69,7 @@ impl State {
         &self,
         submitted: &Content,
         versions: &[&Arc<Registration>],
-        level: Level,
+        directions: &[Direction],
         authorizer: Authorizer<'_>,
     ) -> Result<(Schema, Vec<Violation>), Error> {
         let mut parser = Parser::new(self, authorizer);
@@ -77,7 +77,7 @@ impl State {
         let own_bytes = std::mem::take(&mut parser.bytes);
         let mut violations = Vec::new();
         for found in versions {
-            if level == Level::None || !violations.is_empty() {
+            if directions.is_empty() || !violations.is_empty() {
                 break;
             }
             let undecided = |cause| Error::Undecided { location: found.location.clone(), cause };
@@ -95,7 +95,7 @@ impl State {
                 other => undecided(other.to_string()),
             })?;
             let version = found.location.version;
-            for &direction in level.directions() {
+            for &direction in directions {
                 let found = schema
                     .incompatibilities(&old, direction)
                     .map_err(|error| undecided(format!("{error:#}")))?;

@@ -112,10 +112,12 @@ pub enum Error {
     NotPermitted(String),
     #[error("One or more references exist to {location}: delete {} first", referrers(visible, *hidden))]
     Referenced { location: Location, visible: Vec<Location>, hidden: bool },
+    #[error("{0} has been changed since")]
+    ChangedSince(String),
     #[error("The schema is too large: {0}")]
     TooLarge(String),
     #[error(
-        "The schema registry has reached its limit of {}: delete unused subjects permanently, or raise the limit",
+        "The schema registry has reached its limit of {}: delete unused subjects permanently, or add memory",
         size(*limit)
     )]
     Full { limit: usize },
@@ -145,7 +147,7 @@ impl Error {
             Self::InvalidVersion(_) => 42202,
             Self::InvalidLevel => 42203,
             Self::InvalidMode => 42204,
-            Self::NotPermitted(_) | Self::Unsupported(_) | Self::Full { .. } => 42205,
+            Self::NotPermitted(_) | Self::ChangedSince(_) | Self::Unsupported(_) | Self::Full { .. } => 42205,
             Self::Referenced { .. } => 42206,
             Self::InvalidSubject => 42208,
             Self::TooLarge(_) => 42209,

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use chronik_formats::Direction;
+
 use crate::access::{require_all, sees, sees_references};
 use crate::matching::Search;
 use crate::{
@@ -157,14 +159,17 @@ impl State {
                 self.latest(subject, Deleted::Exclude).into_iter().collect()
             }
             Baseline::Version(Selector::Number(version)) => vec![numbered(*version, Deleted::Exclude)?],
-            Baseline::Versions(versions) => versions
+            Baseline::Written(versions) => versions
                 .iter()
                 .map(|version| numbered(*version, Deleted::Include))
                 .collect::<Result<_, _>>()?,
         };
         let submitted = self.submitted(candidate, Deleted::Exclude)?;
-        let (_, violations) =
-            self.compare(&submitted, &versions, config.level.unwrap_or_default(), authorizer)?;
+        let mut directions = config.level.unwrap_or_default().directions().to_vec();
+        if matches!(baseline, Baseline::Written(_)) {
+            directions.retain(|direction| *direction == Direction::Backward);
+        }
+        let (_, violations) = self.compare(&submitted, &versions, &directions, authorizer)?;
         Ok(violations)
     }
 }

@@ -61,6 +61,9 @@ pub(crate) struct Counter {
     pub last: SchemaId,
     /// Ids up to this one may have been assigned in a history that is lost.
     pub floor: SchemaId,
+    /// The [`History::lineage`](crate::History::lineage) in which it was written.
+    #[serde(default)]
+    pub lineage: Option<u64>,
 }
 
 /// Why a record has no effect.

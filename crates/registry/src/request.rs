@@ -1,9 +1,11 @@
-//! Requests: queries, which any node serves, and changes, which only the topic's leader makes.
+//! Requests: queries, which any node serves, and changes, which append to the topic.
+
+use std::sync::Arc;
 
 use chronik_formats::Format;
 use uuid::Uuid;
 
-use crate::{ConfigUpdate, Metadata, Mode, Reference, SchemaId, Subject, Version};
+use crate::{ConfigUpdate, Metadata, Mode, Reference, Registration, SchemaId, Subject, Version};
 
 /// A schema that a caller submits for a subject.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,8 +103,8 @@ pub enum Baseline {
     Level,
     /// One that is not deleted.
     Version(Selector),
-    /// All of these, even if they are soft-deleted, such as the versions in a topic's records.
-    Versions(Vec<Version>),
+    /// The versions that records were written with, even if they are soft-deleted. Only reading them is checked.
+    Written(Vec<Version>),
 }
 
 /// A request that changes nothing. Where `subject` is optional, `None` means the registry.
@@ -170,8 +172,8 @@ pub enum Change {
     Register { candidate: Candidate, version: Option<Version>, encoding: Encoding },
     /// Adds a version in the mode `IMPORT`.
     Import(Import),
-    /// Like `Import`, but in any mode that allows changes. It undoes a deletion, and has no path.
-    Restore(Import),
+    /// Puts a version back that a [`Revision`](crate::Revision) has recorded. It has no path.
+    Restore(Arc<Registration>),
     /// Deletes all versions. Permanent deletion must follow soft deletion, and also removes the settings.
     DeleteSubject { subject: Subject, permanent: bool },
     /// Deletes one version.
@@ -184,4 +186,21 @@ pub enum Change {
     SetMode { subject: Option<Subject>, mode: Mode, force: bool },
     /// Removes the mode.
     DeleteMode { subject: Option<Subject> },
+}
+
+impl Change {
+    /// The subject that it changes; `None` for the settings of the registry.
+    pub fn subject(&self) -> Option<&Subject> {
+        match self {
+            Self::Register { candidate, .. } | Self::Import(Import { candidate, .. }) => {
+                Some(&candidate.subject)
+            }
+            Self::Restore(earlier) => Some(&earlier.location.subject),
+            Self::DeleteSubject { subject, .. } | Self::DeleteVersion { subject, .. } => Some(subject),
+            Self::SetConfig { subject, .. }
+            | Self::DeleteConfig { subject }
+            | Self::SetMode { subject, .. }
+            | Self::DeleteMode { subject } => subject.as_ref(),
+        }
+    }
 }

@@ -66,6 +66,13 @@ pub enum Mode {
     Import,
 }
 
+impl Mode {
+    /// Whether it allows changes other than of the mode.
+    pub fn is_writable(self) -> bool {
+        matches!(self, Self::Readwrite | Self::Import)
+    }
+}
+
 /// Settings. A subject inherits those that it lacks from the registry.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -170,6 +177,20 @@ pub struct ConfigUpdate {
 }
 
 impl ConfigUpdate {
+    /// The update that results in these settings.
+    pub(crate) fn to(config: Config) -> Self {
+        fn exactly<T>(value: Option<T>) -> Update<T> {
+            value.map_or(Update::Remove, Update::Set)
+        }
+        Self {
+            level: exactly(config.level),
+            normalize: exactly(config.normalize),
+            compatibility_group: exactly(config.compatibility_group),
+            default_metadata: exactly(config.default_metadata),
+            override_metadata: exactly(config.override_metadata),
+        }
+    }
+
     pub(crate) fn apply(&self, config: &mut Config) {
         self.level.apply(&mut config.level);
         self.normalize.apply(&mut config.normalize);

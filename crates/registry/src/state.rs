@@ -237,16 +237,19 @@ impl State {
     }
 
     /// All versions from the first subject with a prefix on, by subject and version.
-    pub(crate) fn with_prefix(&self, prefix: &Subject) -> impl Iterator<Item = &Arc<Registration>> + use<'_> {
-        let (first, prefix) = (Location::new(prefix, Version(0)), prefix.clone());
-        self.versions
-            .range(first..)
-            .take_while(move |(at, _)| at.subject.starts_with(&*prefix))
-            .map(|(_, found)| found)
+    pub fn with_prefix(&self, prefix: &Subject) -> impl Iterator<Item = &Arc<Registration>> + use<'_> {
+        let prefix = prefix.clone();
+        self.versions_from(Location::new(&prefix, Version(0)))
+            .take_while(move |found| found.location.subject.starts_with(&*prefix))
+    }
+
+    /// All versions from this one on, by subject and version.
+    pub fn versions_from(&self, first: Location) -> impl Iterator<Item = &Arc<Registration>> {
+        self.versions.range(first..).map(|(_, found)| found)
     }
 
     /// The versions of a subject, in ascending order.
-    pub(crate) fn versions(
+    pub fn versions(
         &self,
         subject: &Subject,
         deleted: Deleted,
@@ -256,11 +259,12 @@ impl State {
     }
 
     /// The highest version of a subject.
-    pub(crate) fn latest(&self, subject: &Subject, deleted: Deleted) -> Result<&Arc<Registration>, Error> {
+    pub fn latest(&self, subject: &Subject, deleted: Deleted) -> Result<&Arc<Registration>, Error> {
         self.versions(subject, deleted).next_back().ok_or_else(|| Error::SubjectNotFound(subject.clone()))
     }
 
-    pub(crate) fn select(
+    /// One version of a subject.
+    pub fn select(
         &self,
         subject: &Subject,
         selector: Selector,
@@ -272,7 +276,8 @@ impl State {
         found.filter(|found| deleted.admits(found.deleted)).ok_or(Error::VersionNotFound(version))
     }
 
-    pub(crate) fn at(&self, location: &Location) -> Option<&Arc<Registration>> {
+    /// A version, even if it is soft-deleted.
+    pub fn at(&self, location: &Location) -> Option<&Arc<Registration>> {
         self.versions.get(location)
     }
 
@@ -286,17 +291,18 @@ impl State {
         from.map(|(_, found)| found).take_while(move |found| found.id == id)
     }
 
-    pub(crate) fn with_id(&self, id: SchemaId) -> impl Iterator<Item = &Arc<Registration>> {
+    /// The versions with an id, by subject.
+    pub fn with_id(&self, id: SchemaId) -> impl Iterator<Item = &Arc<Registration>> {
         self.with_id_from(id, &Subject::default())
     }
 
     /// The versions with a GUID, by id.
-    pub(crate) fn with_guid(&self, guid: Uuid) -> impl Iterator<Item = &Arc<Registration>> {
+    pub fn with_guid(&self, guid: Uuid) -> impl Iterator<Item = &Arc<Registration>> {
         self.by_guid.get(&guid).into_iter().flat_map(ById::values)
     }
 
     /// The versions that refer directly to one, including soft-deleted ones.
-    pub(crate) fn referrers(&self, target: &Location) -> impl Iterator<Item = &Arc<Registration>> {
+    pub fn referrers(&self, target: &Location) -> impl Iterator<Item = &Arc<Registration>> {
         let from = self.by_target.range((target.clone(), Location::default())..);
         from.take_while(move |((found, _), _)| found == target).map(|(_, referrer)| referrer)
     }
@@ -324,13 +330,13 @@ impl State {
     }
 
     /// The settings that are stored for a subject or the registry.
-    pub(crate) fn own_config(&self, subject: Option<&Subject>) -> Option<Config> {
+    pub fn own_config(&self, subject: Option<&Subject>) -> Option<Config> {
         let Value::Config(config) = self.value(&Key::Config(subject.cloned()))? else { return None };
         Some((**config).clone())
     }
 
     /// The settings in effect. They always have a level.
-    pub(crate) fn config(&self, subject: Option<&Subject>) -> Config {
+    pub fn config(&self, subject: Option<&Subject>) -> Config {
         let mut config =
             self.own_config(subject).unwrap_or_default().or(self.own_config(None).unwrap_or_default());
         config.level.get_or_insert_default();
@@ -348,12 +354,12 @@ impl State {
     }
 
     /// The mode that is stored for a subject or the registry.
-    pub(crate) fn own_mode(&self, subject: Option<&Subject>) -> Option<Mode> {
+    pub fn own_mode(&self, subject: Option<&Subject>) -> Option<Mode> {
         if let Value::Mode(mode) = self.value(&Key::Mode(subject.cloned()))? { Some(*mode) } else { None }
     }
 
     /// The mode in effect.
-    pub(crate) fn mode(&self, subject: Option<&Subject>) -> Mode {
+    pub fn mode(&self, subject: Option<&Subject>) -> Mode {
         match self.own_mode(None).unwrap_or_default() {
             Mode::ReadonlyOverride => Mode::ReadonlyOverride,
             global => self.own_mode(subject).unwrap_or(global),

@@ -45,12 +45,12 @@ pub use crate::page::{Page, RawRecord};
 use crate::protobuf::local::LocalSchemas;
 pub use crate::protobuf::local::{MessageChoice, ProtoFiles};
 pub use crate::protobuf::prefix::Prefix;
-pub use crate::registry::{Credentials, RegistryConfig, check_url};
+pub use crate::registry::{Credentials, RegistryConfig, RegistrySource, check_url};
 use crate::registry::{Registered, Registry};
 use crate::schema::Schema;
-pub use crate::wire::{Field, SchemaId};
 use crate::worker::Worker;
 pub use chronik_formats::Format;
+pub use chronik_formats::wire::{Field, SchemaId};
 
 /// How many characters of a reason are kept. Libraries quote whole schemas in their errors.
 const MAX_REASON: usize = 400;
@@ -119,7 +119,7 @@ struct Input<'a> {
 
 impl Input<'_> {
     fn id_in_header(self) -> Option<SchemaId> {
-        Some(wire::split_id(self.field.header(self.headers)?)?.0)
+        Some(wire::split_id(wire::header(self.field, self.headers)?)?.0)
     }
 
     fn schema_id(self) -> Option<SchemaId> {
@@ -150,9 +150,9 @@ impl fmt::Debug for Decoder {
 impl Decoder {
     /// Checks the addresses, and reads the CA file and the local schemas. No request is sent until a record names a
     /// schema.
-    pub fn new(registry: Option<RegistryConfig>, files: Option<ProtoFiles>) -> Result<Self> {
+    pub fn new(registry: Option<RegistrySource>, files: Option<ProtoFiles>) -> Result<Self> {
         let registry = registry.map(Registry::new).transpose().map_err(|error| anyhow!(reason(&error)))?;
-        let worker = Worker::start().map_err(|error| anyhow!("cannot start a thread: {error}"))?;
+        let worker = Worker::default();
         let local = files.map(|files| worker.wait_for(|| LocalSchemas::load(files))).transpose();
         let local = local.map_err(|error| anyhow!(one_line(&error, MAX_FILE_ERROR)))?;
         Ok(Self { registry, local, cache: Mutex::default(), worker })
@@ -221,6 +221,13 @@ impl Decoder {
         };
         if registry.trusts_ids || entry.as_ref().is_some_and(|entry| entry.subjects.include(topic, field)) {
             return (Some(decoded), entry);
+        }
+        // Most topics of a cluster with a registry may still have no schemas, and any bytes.
+        if registry.is_implicit()
+            && decoded.as_ref().is_err_and(|undecoded| entry.is_none() && !undecoded.may_be_valid)
+            && registry.has_subject(field.subject(topic)).await == Some(false)
+        {
+            return (None, None);
         }
         let may_be_plain = input.id_in_header().is_none()
             && (evidence::may_be_number(field, bytes)

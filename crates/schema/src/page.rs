@@ -144,7 +144,7 @@ struct Job {
 
 impl Job {
     fn new(schema: &Arc<Schema>, input: Input<'_>) -> Self {
-        let framed = wire::unframe(input.bytes, input.field.header(input.headers));
+        let framed = wire::unframe(input.bytes, wire::header(input.field, input.headers));
         Self { index: input.index, schema: Arc::clone(schema), framed }
     }
 }

@@ -112,12 +112,13 @@ pub(crate) async fn query(client: &AdminClient, question: Question) -> Option<Qu
         Question::Clients => QueryResult::Clients(list_clients(client, None).await),
         Question::Users => QueryResult::Users(Box::new(list_users(client).await)),
         Question::Topic(topic) => {
-            let (detail, clients) = tokio::join!(
+            let (detail, clients, schemas) = tokio::join!(
                 client.fetch(&DESCRIBE_TOPIC, [&topic], &[]),
-                list_clients(client, Some(&topic))
+                list_clients(client, Some(&topic)),
+                client.topic_schemas(&topic)
             );
             let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
-            QueryResult::Topic(Box::new(TopicReport { topic, settings, clients }))
+            QueryResult::Topic(Box::new(TopicReport { topic, settings, clients, schemas }))
         }
     })
 }

@@ -111,6 +111,9 @@ pub struct TopicReport {
     pub settings: Result<Vec<v1::TopicConfigEntry>, String>,
     /// Its recent clients.
     pub clients: Result<v1::ClientActivity, String>,
+    /// The schemas in its records; `None` if the cluster's registry has no subject for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schemas: Option<Result<v1::TopicSchemas, String>>,
 }
 
 /// The connection of the dashboard.

@@ -1,8 +1,35 @@
 //! Texts that the dashboard and the commands of `chronikctl` have in common.
 
-use chronik_admin_types::v1::{ObjectUsage, UsageList};
+use chronik_admin_types::v1::{ObjectUsage, RecordSchema, RecordSchemaStatus, TopicSchemas, UsageList};
 use chronik_common::admin::ids;
-use chronik_util::units::{bytes, duration, seconds_between};
+use chronik_util::units::{bytes, count, duration, seconds_between};
+
+/// Names the schema of keys or values: `orders-value v2`, `unknown id 7`, `no id`.
+pub fn record_schema(schema: &RecordSchema) -> String {
+    match (schema.status, schema.subject.as_ref().zip(schema.version), &schema.id) {
+        (RecordSchemaStatus::SoftDeleted, Some((subject, version)), _) => {
+            format!("{subject} v{version} (deleted)")
+        }
+        (_, Some((subject, version)), _) => format!("{subject} v{version}"),
+        (RecordSchemaStatus::NoId, ..) => "no id".to_owned(),
+        (.., Some(id)) => format!("unknown id {id}"),
+        (.., None) => "unknown id".to_owned(),
+    }
+}
+
+/// Says what a report of a topic's schemas lacks, if anything.
+pub fn missing_schemas(report: &TopicSchemas) -> Option<String> {
+    let (records, partitions) = (report.unscanned_records, &report.unknown_partitions);
+    let parts = [
+        (records > 0).then(|| format!("{} not scanned yet", count(records, "record"))),
+        (!partitions.is_empty())
+            .then(|| format!("{} not readable", count(partitions.len() as u64, "partition"))),
+        (!report.missing_nodes.is_empty())
+            .then(|| format!("no groups from node {}", ids(&report.missing_nodes))),
+    ];
+    let parts: Vec<_> = parts.into_iter().flatten().collect();
+    (!parts.is_empty()).then(|| format!("Incomplete: {}.", parts.join("; ")))
+}
 
 /// Renders the limit of a quota with its unit: `10.0 MiB/s`, `200 %`, `0.5/s`.
 pub fn quota_limit(name: &str, limit: f64) -> String {

@@ -22,6 +22,7 @@ pub mod time;
 pub mod unauthenticated;
 pub mod units;
 mod versions;
+pub mod worker;
 
 pub use clock::{expiry_ms, now_ms};
 pub use command_line::CommandLine;

@@ -23,6 +23,8 @@ pub enum ActionSubject {
     Placement,
     /// A group, its offsets or its settings.
     Group,
+    /// A subject of the schema registry, or its settings.
+    Schema,
     /// A transaction.
     Transaction,
     /// The set of the cluster's nodes.
@@ -43,6 +45,7 @@ impl ActionSubject {
             Some(("records", _)) => Self::Records,
             Some(("leader" | "replicas", _)) => Self::Placement,
             Some(("group", _)) => Self::Group,
+            Some(("schema", _)) => Self::Schema,
             Some(("transaction", _)) => Self::Transaction,
             None if matches!(name, "add-node" | "remove-node") => Self::Membership,
             _ => Self::Other,
@@ -67,7 +70,8 @@ pub struct AuditAction {
 
 impl AuditAction {
     /// The remedy for an action that cannot be undone, and has no alternative of its own.
-    pub const NOT_UNDOABLE: &str = "only changes of settings, ACLs, quotas and group offsets can be undone";
+    pub const NOT_UNDOABLE: &str =
+        "only changes of settings, ACLs, quotas, schemas and group offsets can be undone";
 
     pub(crate) const fn new(name: &'static str) -> Self {
         Self { name, phrase: name, event: None, hazard: None, undo_alternative: Some(Self::NOT_UNDOABLE) }

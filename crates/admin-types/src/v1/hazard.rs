@@ -45,6 +45,8 @@ pub enum Hazard {
     NoArchive,
     /// A copy of a protected topic can be read by anonymous clients, or by all users.
     Exposure,
+    /// A schema is deleted permanently, so that records with its id cannot be decoded.
+    SchemaDeletion,
     /// A hazard that only a newer version knows.
     #[serde(other)]
     Other,

@@ -49,6 +49,8 @@ mod reattach;
 mod record;
 mod recovery;
 mod replacement;
+mod schema;
+mod schema_usage;
 mod scrub;
 mod settings;
 mod share;
@@ -109,6 +111,8 @@ pub use reattach::*;
 pub use record::*;
 pub use recovery::*;
 pub use replacement::*;
+pub use schema::*;
+pub use schema_usage::*;
 pub use scrub::*;
 pub use settings::*;
 pub use share::*;
@@ -145,6 +149,7 @@ const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
     record::ACTIONS,
     recovery::ACTIONS,
     replacement::ACTIONS,
+    schema::ACTIONS,
     settings::ACTIONS,
     share::ACTIONS,
     steering::ACTIONS,

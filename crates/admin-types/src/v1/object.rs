@@ -34,6 +34,8 @@ pub enum Object {
     Key(String),
     /// `subscription latency`, of client metrics.
     Subscription(String),
+    /// `subject orders-value`, of the schema registry.
+    Subject(String),
     /// `link old`.
     Link(String),
     /// `operation 7`.
@@ -59,6 +61,7 @@ impl Object {
             | Self::User(name)
             | Self::Key(name)
             | Self::Subscription(name)
+            | Self::Subject(name)
             | Self::Link(name)
             | Self::Quota(name)
             | Self::Other(name) => name.clone(),
@@ -76,6 +79,7 @@ impl Object {
             Self::User(_) => Some("user"),
             Self::Key(_) => Some("key"),
             Self::Subscription(_) => Some("subscription"),
+            Self::Subject(_) => Some("subject"),
             Self::Link(_) => Some("link"),
             Self::Operation(_) => Some("operation"),
             Self::Cluster | Self::AllNodes | Self::Quota(_) | Self::Other(_) => None,
@@ -97,6 +101,7 @@ impl Object {
             ("user", name) => Self::User(name.to_owned()),
             ("key", id) => Self::Key(id.to_owned()),
             ("subscription", name) => Self::Subscription(name.to_owned()),
+            ("subject", name) => Self::Subject(name.to_owned()),
             ("link", name) => Self::Link(name.to_owned()),
             ("operation", id) => Self::Operation(id.parse().ok()?),
             ("client-id" | "ip" | "default", _) => Self::Quota(text.to_owned()),

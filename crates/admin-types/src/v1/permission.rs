@@ -97,6 +97,8 @@ pub enum Resource {
     Topic(Scope),
     /// Consumer groups, share groups and Streams groups.
     Group(Scope),
+    /// Subjects of the schema registry.
+    Subject(Scope),
     /// Transactional ids.
     Transaction(Scope),
     /// Clients and their connections.
@@ -122,6 +124,7 @@ impl Resource {
             | Self::Operation(scope)
             | Self::Topic(scope)
             | Self::Group(scope)
+            | Self::Subject(scope)
             | Self::Transaction(scope)
             | Self::Client(scope)
             | Self::Link(scope)

@@ -20,6 +20,7 @@ pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::change(
         Resource::Group(Scope::Any),
         Resource::Acl(Scope::Any),
         Resource::Quota(Scope::Any),
+        Resource::Subject(Scope::Any),
     ],
     AuditAction::new("undo"),
     r#"{"dry_run": true, "reason": "wrong topic"}"#,
@@ -28,7 +29,7 @@ pub const UNDO: Endpoint<UndoRequest, UndoResult> = Endpoint::change(
 .acl(AclRule::Handler)
 .describe(
     "cluster",
-    "Undo an audited change of settings, ACLs, quotas or group offsets, unless a value has changed \
+    "Undo an audited change of settings, ACLs, quotas, schemas or group offsets, unless a value has changed \
      since. Records that a shorter retention deleted are restored if possible: see outcome. ACLs need the \
      role admin. The response to such a change names its ids in the header X-Chronik-Undo.",
 );

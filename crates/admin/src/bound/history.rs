@@ -17,6 +17,7 @@ use chronik_admin_types::v1::{
 };
 use chronik_history::{Change, Entry, ExactChange, Subject};
 use chronik_node::base::caller::Caller;
+use chronik_registry::topic_of;
 
 use super::{AclView, denial, groups};
 use chronik_node::base::errors::ServiceError;
@@ -164,6 +165,7 @@ fn values(view: &AclView, change: &AuditEntry) -> Option<Vec<ChangedValue>> {
                 change.has_action(&[CREATE_TOPIC.action(), ALTER_TOPIC.action(), DELETE_TOPIC.action()]);
             (sees_settings || view.sees_topic(topic)).then(|| values_if(sees_settings && has_settings))
         }
+        (Of::Schema, Object::Subject(subject)) => view.sees_topic(topic_of(subject)).then(|| values_if(true)),
         (Of::Records, Object::Topic(topic)) => view.sees_topic(topic).then(|| values_if(true)),
         (Of::Placement | Of::Transaction, Object::Partition(topic, _)) => {
             view.sees_topic(topic).then(Vec::new)
@@ -201,6 +203,7 @@ pub(crate) fn require_object(caller: &Caller, object: &str) -> Result<(), Servic
     match Object::from(object) {
         Object::Topic(topic) | Object::Partition(topic, _) => view.require(Describe, Topic, &topic),
         Object::Group(group) => view.require(Describe, Group, &group),
+        Object::Subject(subject) => view.require(Describe, Topic, topic_of(&subject)),
         Object::Cluster => Ok(()),
         // A name without a kind.
         _ if !object.contains(' ') && !is_visible(object) && object.parse::<i32>().is_err() => {
@@ -235,6 +238,8 @@ pub(crate) fn require_undo(
             let deletes_offsets = revision.offsets().any(|(_, _, before, _)| before.is_none());
             if deletes_offsets { view.require(Delete, Group, &revision.group) } else { Ok(()) }
         }
+        // The registry authorizes each step.
+        ExactChange::Schemas(_) => Ok(()),
         ExactChange::TooLarge | ExactChange::Unknown => Err(denial::unbound_only(view)),
     }
 }

@@ -15,7 +15,7 @@ use crate::server::{Limits, serve_within};
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\nhost: x\r\n\r\n";
 /// On a busy machine a test may be slow to send, which must not cause a timeout.
-const GENEROUS: Limits = Limits { connections: 128, head: TIMEOUT, connection: TIMEOUT };
+const GENEROUS: Limits = Limits { connections: 128, head: TIMEOUT, connection: TIMEOUT, keep_alive: false };
 
 struct Served {
     address: SocketAddr,

@@ -41,7 +41,7 @@ async fn served(files: TlsFiles, limits: Limits) -> Served {
 }
 
 fn patient() -> Limits {
-    Limits { connections: 8, head: TIMEOUT, connection: TIMEOUT }
+    Limits { connections: 8, head: TIMEOUT, connection: TIMEOUT, keep_alive: false }
 }
 
 impl Served {
@@ -88,7 +88,8 @@ async fn clients_without_a_certificate_of_the_authority_are_refused_where_one_is
 #[tokio::test]
 async fn who_does_not_agree_on_tls_in_time_is_cut_off() {
     let (ours, folder) = (Authority::default(), Folder::default());
-    let limits = Limits { connections: 1, head: Duration::from_millis(50), connection: TIMEOUT };
+    let limits =
+        Limits { connections: 1, head: Duration::from_millis(50), connection: TIMEOUT, keep_alive: false };
     let node = served(folder.node(&ours), limits).await;
     let mut silent = tokio::net::TcpStream::connect(node.address).await.unwrap();
     silent.write_all(&[0x16]).await.unwrap();

@@ -13,6 +13,7 @@ mod link;
 mod node;
 mod observe;
 mod partition;
+mod schema;
 mod steering;
 mod topic;
 mod transaction;
@@ -20,6 +21,7 @@ mod undo;
 mod usage;
 
 pub(super) use observe::{Dashboards, Endless};
+pub(super) use schema::subject_object;
 
 use super::route::Route;
 
@@ -38,6 +40,7 @@ pub(super) fn routes() -> Vec<Route> {
         undo::routes,
         usage::routes,
         transaction::routes,
+        schema::routes,
     ];
     modules.into_iter().flat_map(|routes| routes()).collect()
 }

@@ -38,7 +38,7 @@ use chronik_archive::settings::{self, Settings, TopicSettings};
 use chronik_archive::transactions::Dependencies;
 use chronik_archive::{Store, StoreError, timelines};
 use chronik_history::Consequences;
-use chronik_metadata::{CONSUMER_OFFSETS, Command, SHARE_GROUP_STATE_ID};
+use chronik_metadata::{CONSUMER_OFFSETS, Command, SCHEMAS, SHARE_GROUP_STATE_ID};
 use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, conflict, listed, shortened, unknown};
 use losses::{PlannedTopic, include_tiered};
@@ -53,6 +53,8 @@ const AT_ONCE: usize = 16;
 const INCOMPLETE: &str = "the archive is incomplete";
 /// The obstacle, in a dry run, of a topic whose partitions all have corrupt records.
 const WOULD_WAIT: &str = "it would wait at a gap in the archive";
+const SCHEMAS_NOTE: &str = "the schemas in _schemas are restored to their newest state; chronikctl schema usage TOPIC \
+                            reports records whose schemas are missing";
 const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
                           check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 
@@ -160,6 +162,12 @@ impl Archive {
             tiered.push(if is_live { self.tiered_offsets(from).await } else { Vec::new() });
         }
         let wanted = searched(&settings, &chosen);
+        // Partitions are archived independently, so the records of that time may need schemas that were archived later.
+        let schemas = chosen.iter().find(|it| it.name == SCHEMAS && new_name.is_none() && at_ms.is_some());
+        let schemas_search = match schemas {
+            Some(topic) => Some(Search::begin(store.clone(), &cluster, &[topic.id].into(), None).await?),
+            None => None,
+        };
         let search = Search::begin(store, &cluster, &wanted, at_ms).await?;
         let (mut with_offsets, mut report) =
             (BTreeSet::new(), RestoreResult { cluster: cluster.clone(), ..RestoreResult::default() });
@@ -180,7 +188,8 @@ impl Archive {
             chosen.iter().map(|from| new_name.as_ref().unwrap_or(&from.name).as_str()).collect();
         let (mut topics, mut unobstructed, mut stopping) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
         for ((from, name), tiered) in chosen.iter().zip(&names).zip(&tiered) {
-            let mut partitions = self.extents(&search, &cluster, from, goal).await?;
+            let search = schemas_search.as_ref().filter(|_| *name == SCHEMAS).unwrap_or(&search);
+            let mut partitions = self.extents(search, &cluster, from, goal).await?;
             for (partition, tiered) in partitions.iter_mut().zip(tiered) {
                 include_tiered(partition, tiered);
             }
@@ -193,7 +202,7 @@ impl Archive {
             }
             let leaders_check = !accept_loss && begun.is_none() && self.stops_at_gaps();
             let depth = if leaders_check && !dry_run { Depth::Listing } else { Depth::Records };
-            let planned = self.plan_topic(&search, from, partitions, goal, depth).await?;
+            let planned = self.plan_topic(search, from, partitions, goal, depth).await?;
             let losses: Vec<_> = planned.losses.iter().filter_map(|loss| loss.warning.clone()).collect();
             // A topic whose restore has finished needs no further acceptance.
             let is_finished = begun.is_some_and(|it| it.partitions.iter().all(|it| it.restoring.is_none()));
@@ -214,6 +223,7 @@ impl Archive {
         report.notes.extend(
             listed(lowered).map(|all| format!("this cluster has too few nodes for all replicas of {all}")),
         );
+        report.notes.extend(schemas.map(|_| SCHEMAS_NOTE.to_owned()));
         report.needs_acceptance = !gaps.is_empty() && !accept_loss;
         report.warnings.append(&mut gaps);
         // A standby begins nevertheless, and waits at the gaps: their objects may only be late.
@@ -241,6 +251,7 @@ impl Archive {
             let partitions = &planned.partitions;
             let ends: Vec<i64> = partitions.iter().map(|from| from.end).collect();
             let id = self.new_id(&cluster, from, name, at_ms);
+            let keeps_all = keeps_all && name != SCHEMAS;
             let create = || self.create(name, id, from, partitions.clone(), keeps_all, dry_run);
             let mut obstacle = create().await?;
             if obstacle.is_some()

@@ -63,6 +63,7 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_traffic);
     handlers.serve(&node.status, StatusService::report_clients);
     handlers.serve(&node.links, Links::handle_peer);
+    node.registry.serve_peers(handlers);
     handlers.serve(&node.history, History::read_here);
     handlers.serve(&node.maintenance, Maintenance::verify_replica);
     handlers.serve(&node.maintenance, Maintenance::report_cleaned);

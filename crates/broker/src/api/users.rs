@@ -1,13 +1,10 @@
 //! The users of the cluster and their passwords, for Kafka clients.
 
 use chronik_admin_types::v1::{DELETE_USER, Object, SET_PASSWORD};
-use chronik_node::data::access::keys::{has_expired, proven_key};
 use tokio::sync::watch;
 
 use crate::Node;
-use chronik_kafka::KeyRights;
 use chronik_kafka::backend::{Failure, Identity, KeyLogin, Users};
-use chronik_metadata::HidingKey;
 use chronik_node::base::errors::failure;
 use chronik_sasl::oauthbearer::Holder;
 use chronik_sasl::{Credentials, SaslError, ScramCredential, ScramMechanism, UnknownUsers, UserChange};
@@ -18,17 +15,11 @@ impl Users for Node {
     }
 
     fn unknown_users(&self) -> UnknownUsers {
-        // The hiding key is created with the first user. Before that there is nothing to hide.
-        let image = self.context.metadata.image();
-        UnknownUsers::new(image.hiding_key().map_or(&[0; 32], HidingKey::reveal))
+        self.access.unknown_users()
     }
 
     fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin> {
-        let image = self.context.metadata.image();
-        // A bound key would be another principal here, to which other ACLs apply.
-        let key =
-            proven_key(&image, id, secret).filter(|key| !has_expired(key) && key.principal.is_none())?;
-        Some(KeyLogin { rights: KeyRights::new(key.role, &key.allow), expires_at_ms: key.expires_at_ms })
+        self.access.key_login(id, secret)
     }
 
     fn is_key_valid(&self, id: &str) -> bool {

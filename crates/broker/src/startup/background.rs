@@ -74,6 +74,7 @@ pub(super) fn start_tasks(node: &Node, serving: &Handle) {
     node.archive.start_tasks();
     node.usage.start_tasks();
     node.links.start_tasks();
+    node.registry.start_tasks();
     node.maintenance.start_tasks();
 }
 

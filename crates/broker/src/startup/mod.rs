@@ -43,7 +43,7 @@ use tracing::{error, info, warn};
 
 use crate::api::peers;
 use crate::node::Node;
-use chronik_admin::{AdminPort, Api};
+use chronik_admin::{AdminPort, Api, RegistryPort};
 use chronik_cluster::automation::Automation;
 use chronik_cluster::calls::Caller;
 use chronik_cluster::live_config::LiveConfig;
@@ -169,8 +169,11 @@ pub fn start(
 }
 
 async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> Result<Running, StartError> {
-    let tls = PortTls::open(&config)?;
     let (has_ports, tasks) = (host.network.is_none(), Tasks::default());
+    if has_ports {
+        listen::add_ipv6_if_needed(&mut config).await;
+    }
+    let tls = PortTls::open(&config)?;
     let progress = Arc::new(Progress::new(&config, &*host.wal.disk));
     let readiness = progress.readiness.clone();
     let diagnosed = progress.clone();
@@ -178,7 +181,6 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     let (mut probes, mut admin_listeners, diagnosis) = (None, Ok(()), tasks.part());
     progress.begin(Stage::ReadingWal);
     if has_ports {
-        listen::add_ipv6_if_needed(&mut config).await;
         probes = serve_probes(&config, &readiness).await?;
         admin_listeners = serve_admin(&config, &admin_port, &tasks).await;
         diagnosis.0.every("diagnosis", progress::POLL_INTERVAL, &progress, Progress::poll);
@@ -251,6 +253,9 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     node.archive.read_fences_at_start().await;
     if has_ports {
         serve_clients(&node, tls.listeners, runtimes.serving()).await?;
+        if let Some((listener, tls)) = tls.registry {
+            serve_registry(&node, listener, tls, runtimes.serving()).await?;
+        }
     }
     node.ports.is_serving.store(true, Ordering::Release);
     tasks.spawn("advertised listeners", &node.context, announce_listeners);
@@ -329,6 +334,23 @@ async fn serve_clients(
             }
         });
     }
+    Ok(())
+}
+
+async fn serve_registry(
+    node: &Node,
+    listener: KafkaListener,
+    tls: Option<Arc<Tls>>,
+    serving: &Handle,
+) -> Result<(), StartError> {
+    let socket = bind_on(serving, listener.bind.clone(), "the schema registry").await?;
+    let (port, config) = (RegistryPort::new(node.0.clone(), &listener), node.context.live_config.changes());
+    node.context.tasks.essential("schema registry listener", serving, |_, stop| async move {
+        let allowed = policy::reject_until_allowed(&socket, listener.meets(), config);
+        if stop.run_until_cancelled(allowed).await.is_some() {
+            port.serve(socket, tls, stop).await;
+        }
+    });
     Ok(())
 }
 

@@ -12,6 +12,7 @@ use chronik_tls::{NodeTls, Tls};
 pub(super) struct PortTls {
     pub(super) admin: Option<Arc<Tls>>,
     pub(super) listeners: Vec<(KafkaListener, Option<Arc<Tls>>)>,
+    pub(super) registry: Option<(KafkaListener, Option<Arc<Tls>>)>,
     pub(super) nodes: Option<Arc<NodeTls>>,
 }
 
@@ -21,16 +22,21 @@ impl PortTls {
             let tls = open_tls(&format!("the listener {}", listener.name), listener.tls.as_ref(), &[])?;
             Ok((listener, tls))
         });
+        let registry = config.registry_listener().map(|listener| {
+            let tls = open_tls("the schema registry", listener.tls.as_ref(), &["http/1.1"])?;
+            Ok::<_, StartError>((listener, tls))
+        });
         Ok(Self {
             listeners: listeners.collect::<Result<_, StartError>>()?,
             admin: open_tls("the admin API", config.admin_tls.as_ref(), &["http/1.1"])?,
+            registry: registry.transpose()?,
             nodes: open_node_tls(config)?,
         })
     }
 
     /// The certificates that clients and operators see.
     pub(super) fn shown(&self) -> Vec<Arc<Tls>> {
-        let listeners = self.listeners.iter().filter_map(|(_, tls)| tls.as_ref());
+        let listeners = self.listeners.iter().chain(&self.registry).filter_map(|(_, tls)| tls.as_ref());
         self.admin.iter().chain(listeners).cloned().collect()
     }
 }

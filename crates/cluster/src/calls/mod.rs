@@ -137,6 +137,12 @@ pub enum Method {
     ShareLocks = 81,
     /// Apply acknowledgements that a partition's previous leader has received, at its leader.
     ShareAcknowledge = 82,
+    /// Read the schema registry's topic, at its leader.
+    ReadSchemas = 150,
+    /// Append a change to that topic at a given offset, at its leader.
+    AppendSchemas = 151,
+    /// Report the schema ids in the records of partitions, at their leader.
+    ScanSchemaIds = 152,
     /// Handle, or pass on, a call whose own stream is cut.
     Relay = 60,
 }
@@ -144,12 +150,25 @@ pub enum Method {
 impl Method {
     /// Whether the call may be relayed. Records may not, because relayed calls take the control streams.
     fn may_be_relayed(self) -> bool {
-        !matches!(self, Self::Produce | Self::ReadRecords | Self::Relay)
+        !matches!(
+            self,
+            Self::Produce | Self::ReadRecords | Self::ReadSchemas | Self::AppendSchemas | Self::Relay
+        )
     }
 
     /// Whether every request of this method may be repeated at a leader after an unknown outcome.
     fn is_idempotent(self) -> bool {
-        matches!(self, Self::Effect | Self::Link | Self::LogMarks | Self::ShareState | Self::Unfinished)
+        matches!(
+            self,
+            Self::Effect
+                | Self::Link
+                | Self::LogMarks
+                | Self::ShareState
+                | Self::Unfinished
+                | Self::ReadSchemas
+                | Self::AppendSchemas
+                | Self::ScanSchemaIds
+        )
     }
 
     /// Returns the stream that the call takes: bulk data must not delay control messages.
@@ -200,6 +219,9 @@ impl Method {
             | Self::ReadRecords
             | Self::ShareState
             | Self::ShareLocks
+            | Self::ReadSchemas
+            | Self::AppendSchemas
+            | Self::ScanSchemaIds
             | Self::ShareAcknowledge => Class::Bulk,
         }
     }

@@ -1,8 +1,8 @@
-//! Adds replicas to internal topics that were created with fewer than the configured replication factor.
+//! Adds replicas to internal topics, and to that of the schema registry, if they were created with fewer than the configured replication factor.
 //!
 //! Must never: undo an operator's choice of replicas or of a replication factor. Removing nodes may depend on it.
 
-use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, OperationKind, Partition, Topic};
+use chronik_metadata::{BrokerId, MetadataImage, MoveRequest, OperationKind, Partition, SCHEMAS, Topic};
 use chronik_planner::{Goal, plan};
 use tracing::info;
 
@@ -54,7 +54,9 @@ fn missing_replicas(
     let lacks_replicas = |it: &&Partition| !it.pinned && it.founders.len().max(it.target().len()) < wanted;
     // The name of every internal topic has this prefix.
     let topics = image.topics_from("__").take_while(|topic| topic.name.starts_with("__"));
-    let topics = topics.filter(|topic| topic.internal && !has_chosen_factor(image, topic, wanted));
+    let registry = image.topic(SCHEMAS).filter(|_| image.has_schema_registry());
+    let topics = topics.filter(|topic| topic.internal).chain(registry);
+    let topics = topics.filter(|topic| !has_chosen_factor(image, topic, wanted));
     let groups: Vec<_> =
         topics.flat_map(|topic| &topic.partitions).filter(lacks_replicas).map(|it| it.group).collect();
     if groups.is_empty() {

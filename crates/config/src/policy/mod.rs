@@ -49,6 +49,8 @@ pub enum Setting {
     ObjectStore,
     /// How long the archive keeps deleted data.
     KeepDeleted,
+    /// Whether the cluster has a schema registry.
+    SchemaRegistry,
 }
 
 /// The value of a cluster-wide setting.
@@ -183,6 +185,7 @@ impl Setting {
                 &["object_store.backend", "object_store.bucket", "object_store.prefix", "object_store.region"]
             }
             Self::KeepDeleted => &["object_store.keep_deleted_ms"],
+            Self::SchemaRegistry => &["schema_registry.enabled"],
         }
     }
 
@@ -201,7 +204,7 @@ impl Setting {
     /// needs a feature level.
     pub fn default(self) -> Option<Value> {
         Some(match self {
-            Self::AclEnabled | Self::AllowEveryone => Value::Flag(false),
+            Self::AclEnabled | Self::AllowEveryone | Self::SchemaRegistry => Value::Flag(false),
             Self::SuperUsers => Value::Principals(BTreeSet::new()),
             Self::RequiredLogins => Value::Logins(Logins::None),
             Self::RetentionMs | Self::KeepDeleted => Value::Number(WEEK_MS),

@@ -82,6 +82,7 @@ impl NodeConfig {
             }
             Setting::AutoJoin if !self.is_explicit(&settings::AUTO_JOIN) => return None,
             Setting::AutoJoin => Value::Flag(self.get(&settings::AUTO_JOIN)),
+            Setting::SchemaRegistry => Value::Flag(self.get(&settings::SCHEMA_REGISTRY_ENABLED)),
             Setting::RetentionMs => limit(self.upkeep.log_retention_ms),
             Setting::RetentionBytes => limit(self.upkeep.log_retention_bytes),
             Setting::OffsetsRetention => limit(Some(self.offsets_retention.as_secs() / 60)),
@@ -155,7 +156,7 @@ impl NodeConfig {
 
     fn set_policy_value(&mut self, setting: Setting, value: Value) {
         match (setting, value) {
-            (Setting::AutoJoin, Value::Flag(flag)) => {
+            (Setting::AutoJoin | Setting::SchemaRegistry, Value::Flag(flag)) => {
                 self.declare(setting, declaration::Value::Boolean(flag));
             }
             (Setting::AclEnabled, Value::Flag(flag)) => self.acl.enabled = flag,

@@ -151,13 +151,14 @@ fn settings() -> Vec<Setting> {
             Values::Integer { min, max, default } => (Takes::Number(min, max), default.to_string()),
             Values::RetentionLimit(default) => (Takes::Limit, default.to_string()),
             Values::Boolean(default) => (Takes::Boolean, default.to_string()),
+            Values::Address => (Takes::Address, "\"127.0.0.1:8081\"".into()),
             Values::ClientRacks => (Takes::Text, "\"10.0.0.0/20=zone-a\"".into()),
             Values::LogLevels => (Takes::Text, "\"info,raft=debug\"".into()),
             Values::Text | Values::Host | Values::Secret => (Takes::Text, "\"some.name.example.com\"".into()),
         };
         let meaning = declared.description.trim();
         let setting = setting(declared.name, takes, Some(declared.variable), example.leak(), meaning);
-        if matches!(takes, Takes::Text) { by("none", setting) } else { setting }
+        if matches!(takes, Takes::Text | Takes::Address) { by("none", setting) } else { setting }
     });
     let mut settings: Vec<_> = SETTINGS.into_iter().chain(declared).collect();
     settings.sort_by_key(|setting| setting.name);

@@ -29,6 +29,7 @@ pub(crate) mod quota;
 pub(crate) mod raft;
 pub(crate) mod recover;
 pub(crate) mod restore;
+pub(crate) mod schema;
 pub(crate) mod top;
 pub(crate) mod topic;
 pub(crate) mod traffic;

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CHRONIKCTL, CommandError, CommonArgs, Output, Report, Suggestions};
 use chronik_config::Environment;
+use chronik_schema::{Decoder, RegistrySource};
 use chronik_tui::{Theme, TopError, TopOptions, View};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -105,7 +106,7 @@ impl TopArgs {
         if self.rw {
             may_arm(call)?;
         }
-        match chronik_tui::run(self.options(call)?, client?).await {
+        match chronik_tui::run(self.options(call, client.as_ref().ok())?, client?).await {
             Ok(report) => Ok(report),
             Err(TopError::Admin(error)) => Err(error.into()),
             Err(error) => {
@@ -115,15 +116,22 @@ impl TopArgs {
         }
     }
 
-    fn options(self, call: &Call<'_>) -> Result<TopOptions, CommandError> {
-        let decoder = match call.decoder(&self.registry, &self.proto) {
-            // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
-            Err(error) if self.proto.given().is_none() => {
-                call.note(&format!("Records are not decoded: {error}"));
-                None
-            }
-            decoder => decoder?,
-        };
+    fn options(self, call: &Call<'_>, client: Option<&AdminClient>) -> Result<TopOptions, CommandError> {
+        // The cluster's registry may be enabled later, and is first asked when a record names a schema.
+        let (files, trusts_ids) = (self.proto.given(), self.registry.trust_ids);
+        let own = client
+            .filter(|_| files.is_none())
+            .map(|it| RegistrySource::Cluster { client: it.clone(), trusts_ids });
+        let registry = call.outside_registry(&self.registry);
+        let decoder =
+            match registry.and_then(|it| Decoder::new(it.or(own), files).map_err(CommandError::usage)) {
+                // The dashboard is needed in an outage, so it starts even if the registry's settings are wrong.
+                Err(error) if self.proto.given().is_none() => {
+                    call.note(&format!("Records are not decoded: {error}"));
+                    None
+                }
+                decoder => Some(decoder?),
+            };
         Ok(TopOptions {
             suggestions: Suggestions { trailing: self.common.as_typed(), ..call.target.suggestions.clone() },
             view: self.view,

@@ -2,7 +2,7 @@
 
 use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report, Session, present};
 use chronik_common::admin::{AdminClient, AdminError};
-use chronik_schema::{Decoder, RegistryConfig};
+use chronik_schema::{Decoder, RegistrySource};
 use serde::Serialize;
 
 use super::confirm::{self, ChangeArgs, Risk};
@@ -47,22 +47,37 @@ impl Call<'_> {
         *sentence = self.target.suggestions.text(sentence);
     }
 
-    /// Returns a decoder for the local schemas, and the schema registry that flags, variables or the context name, if
-    /// there are any.
-    pub fn decoder(
+    /// Returns a decoder for the local schemas and the [registry](Self::registry), if there are any. Local schemas take
+    /// the place of the cluster's own registry.
+    pub async fn decoder(
         &self,
         flags: &RegistrySettings,
         proto: &ProtoArgs,
     ) -> Result<Option<Decoder>, CommandError> {
-        let (config, files) = (self.registry(flags)?, proto.given());
-        let is_wanted = config.is_some() || files.is_some();
-        is_wanted.then(|| Decoder::new(config, files)).transpose().map_err(CommandError::usage)
+        let files = proto.given();
+        let registry =
+            if files.is_some() { self.outside_registry(flags)? } else { self.registry(flags).await? };
+        let is_wanted = registry.is_some() || files.is_some();
+        is_wanted.then(|| Decoder::new(registry, files)).transpose().map_err(CommandError::usage)
+    }
+
+    /// Returns the schema registry that flags, variables or the context name, or else the cluster's own, if it has one.
+    pub async fn registry(&self, flags: &RegistrySettings) -> Result<Option<RegistrySource>, CommandError> {
+        if let Some(outside) = self.outside_registry(flags)? {
+            return Ok(Some(outside));
+        }
+        let client = self.client()?;
+        Ok(client
+            .has_registry()
+            .await?
+            .then_some(RegistrySource::Cluster { client, trusts_ids: flags.trust_ids }))
     }
 
     /// Returns the schema registry that flags, variables or the context name, if there is one.
-    pub fn registry(&self, flags: &RegistrySettings) -> Result<Option<RegistryConfig>, CommandError> {
+    pub fn outside_registry(&self, flags: &RegistrySettings) -> Result<Option<RegistrySource>, CommandError> {
         let context = self.in_use.map(|in_use| &in_use.context.schema_registry);
-        flags.config(self.session.environment, context).map_err(CommandError::usage)
+        let config = flags.config(self.session.environment, context).map_err(CommandError::usage)?;
+        Ok(config.map(RegistrySource::from))
     }
 
     /// Lets a change pass, or returns why not; see [`confirm::pass`].

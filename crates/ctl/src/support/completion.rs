@@ -14,7 +14,7 @@ use chronik_admin_types::ErrorCode::NotFound;
 use chronik_admin_types::Status;
 use chronik_admin_types::v1::{
     DELETED_TOPICS, LIST_AUDIT, LIST_CONNECTIONS, LIST_GROUPS, LIST_KEYS, LIST_LINKS, LIST_NAMES,
-    LIST_OPERATIONS, LIST_TRANSACTIONS, LIST_USERS, NameKind, STATUS, TransactionState,
+    LIST_OPERATIONS, LIST_SUBJECTS, LIST_TRANSACTIONS, LIST_USERS, NameKind, STATUS, TransactionState,
 };
 use chronik_common::admin::command::CommonArgs;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -141,6 +141,17 @@ fn prefix_of(word: &str) -> &str {
 /// Names of topics.
 pub(crate) fn topics() -> ArgValueCandidates {
     ArgValueCandidates::new(|| live(topic_names))
+}
+
+/// Subjects of the schema registry.
+pub(crate) fn subjects() -> ArgValueCandidates {
+    ArgValueCandidates::new(|| live(subject_names))
+}
+
+async fn subject_names(client: &AdminClient) -> Result<Vec<String>, AdminError> {
+    let query = [("prefix", prefix_of(&typed_words().1).to_owned())];
+    let listed = client.fetch_current(&LIST_SUBJECTS, [], &query).await?;
+    Ok(listed.subjects.into_iter().map(|it| it.subject).collect())
 }
 
 /// Names of deleted topics that can be restored.

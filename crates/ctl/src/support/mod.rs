@@ -22,6 +22,7 @@ pub(crate) mod proto_files;
 pub(crate) mod records;
 pub(crate) mod rule_warnings;
 pub(crate) mod schema_registry;
+pub(crate) mod schemas;
 pub(crate) mod share_group;
 pub(crate) mod table;
 pub(crate) mod target;

@@ -81,6 +81,7 @@ pub(crate) fn later_losses(hazards: &Hazards) -> String {
         Hazard::NoArchive => {
             Some("\nAfter their next restart, the nodes will neither archive nor read tiered records.\n")
         }
+        Hazard::SchemaDeletion => Some("\nRecords with the removed schema ids can no longer be decoded.\n"),
         _ => None,
     };
     hazards.iter().filter_map(explain).collect()

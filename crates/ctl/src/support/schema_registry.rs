@@ -23,7 +23,7 @@ const PASSWORD: &str = "CHRONIK_SCHEMA_REGISTRY_PASSWORD";
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RegistrySettings {
-    /// Confluent-compatible registry of the records' Avro, Protobuf and JSON schemas; several URLs are tried in order
+    /// Confluent-compatible registry of the records' Avro, Protobuf and JSON schemas; several URLs are tried in order [default: the cluster's own]
     #[arg(id = "schema_registry", long = "schema-registry", value_name = "URLS", help_heading = HEADING)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
@@ -101,7 +101,8 @@ impl RegistrySettings {
             settings = settings.or(context.clone());
         }
         let Some(urls) = settings.url.clone() else {
-            return self.check().map(|()| None);
+            // The cluster's own registry has a use for that flag.
+            return Self { trust_ids: false, ..self.clone() }.check().map(|()| None);
         };
         let password = match (environment.get(PASSWORD), &settings.password_file) {
             (Some(password), _) if self.password_file.is_none() => Some(password.to_owned()),

@@ -150,6 +150,7 @@ impl From<MetadataError> for ServiceError {
             MetadataError::InternalTopic { .. } => {
                 "to remove offsets, delete consumer groups or their offsets: see chronikctl group"
             }
+            MetadataError::RegistryTopic { .. } => "change schemas with chronikctl schema",
             _ => "see chronikctl status",
         };
         Self::new(kind, error.code(), error.to_string(), remedy).with_title("Refused")
@@ -185,9 +186,9 @@ fn kafka_error(rejected: &MetadataError) -> ResponseError {
     use ResponseError as Kafka;
     match rejected {
         MetadataError::TopicExists { .. } => Kafka::TopicAlreadyExists,
-        MetadataError::InvalidTopicName { .. } | MetadataError::InternalTopic { .. } => {
-            Kafka::InvalidTopicException
-        }
+        MetadataError::InvalidTopicName { .. }
+        | MetadataError::InternalTopic { .. }
+        | MetadataError::RegistryTopic { .. } => Kafka::InvalidTopicException,
         MetadataError::UnknownTopic { .. } => Kafka::UnknownTopicId,
         MetadataError::UnknownTopicName { .. } => Kafka::UnknownTopicOrPartition,
         MetadataError::InvalidPartitions { .. } => Kafka::InvalidPartitions,

@@ -118,6 +118,11 @@ impl Resources {
         self.memory / 16
     }
 
+    /// Bytes for the schemas of the registry.
+    pub fn schemas(self) -> usize {
+        self.memory / 16
+    }
+
     /// Bytes for transactional ids and their transactions.
     pub(crate) fn transactions(self) -> usize {
         (self.memory / 16).min(512 * MIB)

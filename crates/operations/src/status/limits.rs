@@ -13,6 +13,7 @@ impl StatusService {
         all.extend([
             self.consumer_groups.share_sessions.limit_usage(),
             self.transactions.coordinator.limit_usage(),
+            self.registry.limit_usage(),
             self.context.partitions.shared.producer_memory.usage(),
         ]);
         all.extend(self.context.groups.address_space_usage());

@@ -58,6 +58,7 @@ use chronik_node::coordinators::transactions::Transactions;
 use chronik_node::data::access::Tokens;
 use chronik_node::data::records::Records;
 use chronik_raft::{Group, GroupId};
+use chronik_registry_service::Registry;
 use chronik_status::{
     ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
     NodeReports, RaftGroupReport, Rates, disk_forecast,
@@ -137,6 +138,7 @@ pub struct StatusService {
     pub(crate) scrub_states: ScrubStates,
     pub(crate) archive: Arc<Archive>,
     pub(crate) links: Arc<Links>,
+    pub(crate) registry: Arc<Registry>,
     pub(crate) tokens: Option<Arc<Tokens>>,
     pub(crate) last_look: LastLook,
     pub(crate) past: Memory,

@@ -34,14 +34,18 @@ impl State {
                 let registration = batch.register(candidate, *version, authorizer)?;
                 self.present(&registration, *encoding, authorizer)?
             }
-            Change::Import(import) | Change::Restore(import) => {
+            Change::Import(import) => {
                 let subject = &import.candidate.subject;
-                if self.writable(Some(subject))? != Mode::Import && matches!(change, Change::Import(_)) {
+                if self.writable(Some(subject))? != Mode::Import {
                     return Err(Error::NotPermitted(format!(
                         "Subject '{subject}' is not in import mode: omit the id, or set its mode to IMPORT"
                     )));
                 }
                 Response::Schema { registration: batch.import(import, authorizer)?, max_id: None }
+            }
+            Change::Restore(earlier) => {
+                batch.restore(earlier, authorizer)?;
+                Response::Version(earlier.location.version)
             }
             Change::DeleteSubject { subject, permanent } => {
                 batch.delete_subject(subject, *permanent, authorizer)?
@@ -67,12 +71,9 @@ impl State {
         Ok(Plan { records: batch.records, response, removed_ids: batch.removed_ids })
     }
 
-    /// Returns the records after which new ids are above `floor`. Call it when the topic may have lost its end, or
-    /// when another registry wrote it. Unknown ids up to `floor` can then only be imported with `force`.
-    pub fn raise_floor(&self, floor: SchemaId) -> Vec<Record> {
+    /// Returns the records that replace the counter.
+    pub(crate) fn set_counter(&self, counter: Counter) -> Vec<Record> {
         let mut batch = Batch::new(self);
-        let last = self.last_id().max(floor);
-        let counter = Counter { last, floor: last };
         if counter != self.counter() {
             batch.put(&Key::Counter, &Value::Counter(counter));
         }
@@ -82,7 +83,7 @@ impl State {
     /// Returns the mode in effect, unless it is read-only.
     fn writable(&self, subject: Option<&Subject>) -> Result<Mode, Error> {
         let mode = self.mode(subject);
-        if matches!(mode, Mode::Readonly | Mode::ReadonlyOverride) {
+        if !mode.is_writable() {
             let scope = subject.map_or("The registry".to_owned(), |subject| format!("Subject '{subject}'"));
             return Err(Error::NotPermitted(format!(
                 "{scope} is in read-only mode ({mode}): set the mode to READWRITE first"

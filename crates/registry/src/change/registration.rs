@@ -13,7 +13,7 @@ use crate::record::{Key, Value};
 use crate::settings::has_rules;
 use crate::{
     Authorizer, Candidate, Content, Deleted, Error, Feature, Import, Location, Metadata, Mode, Permission,
-    Registration, SchemaId, Version,
+    Reference, Registration, SchemaId, Version,
 };
 
 impl Batch<'_> {
@@ -59,7 +59,7 @@ impl Batch<'_> {
         let metadata = state.new_metadata(subject, submitted.metadata.as_ref(), config);
         let level = config.level.unwrap_or_default();
         let protected = state.protected_versions(subject, metadata.as_ref(), config);
-        let (schema, violations) = state.compare(submitted, &protected, level, authorizer)?;
+        let (schema, violations) = state.compare(submitted, &protected, level.directions(), authorizer)?;
         if !violations.is_empty() {
             return Err(Error::Incompatible { subject: subject.clone(), level, violations });
         }
@@ -131,6 +131,37 @@ impl Batch<'_> {
         self.add(location, id, content)
     }
 
+    /// Puts a version back as it was, unless its id or its references would change their meaning.
+    pub(super) fn restore(
+        &mut self,
+        earlier: &Registration,
+        authorizer: Authorizer<'_>,
+    ) -> Result<(), Error> {
+        let (state, Registration { location, id, content, deleted, .. }) = (self.state, earlier);
+        state.writable(Some(&location.subject))?;
+        for target in content.references.iter().map(Reference::target) {
+            if !deleted && state.at(&target).is_none_or(|found| found.deleted) {
+                return Err(Error::MissingReference(target));
+            }
+        }
+        let has_same_meaning = match state.with_id(*id).next() {
+            Some(stored) => stored.content == *content,
+            None => state.retired_fingerprint(*id) == Some(&state.fingerprint(content)),
+        };
+        if !has_same_meaning || !state.keeps_referrers(location, Some(*id)) {
+            return Err(Error::NotPermitted(format!(
+                "The {location} cannot get id {id} again, because its references or referrers have changed: register \
+                 the schema anew"
+            )));
+        }
+        if let Some(replaced) = state.at(location).filter(|replaced| replaced.id != *id) {
+            Permission::on(Operation::Delete, &location.subject).require(authorizer)?;
+            self.retire_ids(&[replaced]);
+        }
+        self.store(Arc::new(earlier.clone()));
+        Ok(())
+    }
+
     /// Returns the content to store, unless the id has or may have had another meaning.
     fn imported_content(&self, import: &Import, authorizer: Authorizer<'_>) -> Result<Arc<Content>, Error> {
         let (state, id) = (self.state, import.id);
@@ -191,10 +222,15 @@ impl Batch<'_> {
             )));
         }
         let registration = Arc::new(Registration { location, id, guid, content, deleted: false });
-        self.count(id);
-        self.put(&Key::Schema(registration.location.clone()), &Value::Schema(registration.clone()));
-        self.remove(&Key::RetiredVersion(registration.location.clone()));
-        self.remove(&Key::RetiredId(id));
+        self.store(registration.clone());
         Ok(registration)
+    }
+
+    fn store(&mut self, registration: Arc<Registration>) {
+        let (location, id) = (registration.location.clone(), registration.id);
+        self.count(id);
+        self.put(&Key::Schema(location.clone()), &Value::Schema(registration));
+        self.remove(&Key::RetiredVersion(location));
+        self.remove(&Key::RetiredId(id));
     }
 }

@@ -37,10 +37,15 @@ pub struct Request<'a> {
 pub enum Route {
     /// Pass it to [`State::query`](crate::State::query).
     Query(Query),
-    /// Pass it to [`State::plan`](crate::State::plan), on the topic's leader.
+    /// Pass it to a [`Draft`](crate::Draft).
     Change(Change),
     /// Every authenticated caller gets this response.
     Constant(Response),
+}
+
+/// Whether a request has the parameter `force=true`.
+pub fn is_forced(request: &Request<'_>) -> bool {
+    parameters::Parameters::new(request.query).flag("force")
 }
 
 /// Returns the status and the body of a response.

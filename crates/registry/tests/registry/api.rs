@@ -93,7 +93,7 @@ fn chosen_versions_are_checked_even_if_they_are_deleted() {
         };
         violations.len()
     };
-    assert_eq!((count(Baseline::Level), count(Baseline::Versions(vec![Version(1)]))), (0, 1));
+    assert_eq!((count(Baseline::Level), count(Baseline::Written(vec![Version(1)]))), (0, 1));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use chronik_registry::http::{self, Route};
-use chronik_registry::{Authorizer, Record, State};
+use chronik_registry::{Authorizer, Draft, History, Record, State};
 use serde_json::{Value, json};
 
 pub const EVERYTHING: Authorizer<'static> = &|_, _| true;
@@ -27,6 +27,30 @@ impl Registry {
             self.log.push((self.next_offset, record));
             self.next_offset += 1;
         }
+    }
+
+    /// Registers a schema in a process with this history, at this many seconds since 2026. Returns its id.
+    pub fn register_in(&mut self, lineage: u64, is_first_change: bool, seconds: i64, name: &str) -> i64 {
+        let history = History {
+            lineage,
+            was_recovered: lineage > 1,
+            is_first_change,
+            now_ms: (1_767_225_600 + seconds) * 1000,
+        };
+        let mut draft = Draft::new(&self.state, self.next_offset, &history, usize::MAX);
+        let (path, body) = (format!("/subjects/{name}/versions"), record(name, &[]).to_string());
+        let request = http::Request {
+            method: "POST",
+            path: &path,
+            query: "",
+            content_type: None,
+            body: body.as_bytes(),
+        };
+        let Ok(Route::Change(change)) = http::route(&request, "") else { panic!() };
+        let response = serde_json::to_value(draft.apply(&change, EVERYTHING).unwrap()).unwrap();
+        self.append(draft.records().to_vec());
+        assert_eq!(&self.state, draft.state());
+        response["id"].as_i64().unwrap()
     }
 
     /// Appends a record as another registry would. `null` is a tombstone.

@@ -1,10 +1,8 @@
 //! The ways in which an id could get a second meaning.
 
-use chronik_registry::http::{self, Route};
-use chronik_registry::{Change, SchemaId};
 use serde_json::json;
 
-use crate::harness::{EVERYTHING, Registry, record, referring, with};
+use crate::harness::{Registry, record, referring, with};
 
 #[test]
 fn a_deleted_id_returns_only_for_the_same_schema() {
@@ -24,25 +22,6 @@ fn a_deleted_id_returns_only_for_the_same_schema() {
         );
     }
     assert_eq!(registry.register("t", with(record("Old", &[]), json!({ "id": id }))), id);
-}
-
-#[test]
-fn restoring_a_version_needs_no_import_mode() {
-    let mut registry = Registry::new();
-    let before = registry.ok("POST /subjects/s/versions", record("R", &[]));
-    registry.purge("s");
-    registry.fails("POST /subjects/s/versions", before.clone(), 42205);
-    let body = before.to_string();
-    let request = http::Request {
-        method: "POST",
-        path: "/subjects/s/versions",
-        query: "",
-        content_type: None,
-        body: body.as_bytes(),
-    };
-    let Ok(Route::Change(Change::Import(import))) = http::route(&request, "") else { panic!() };
-    registry.append(registry.state.plan(&Change::Restore(import), EVERYTHING, usize::MAX).unwrap().records);
-    assert_eq!(registry.call("GET /subjects/s/versions/1"), before);
 }
 
 #[test]
@@ -84,17 +63,38 @@ fn an_import_cannot_make_a_schema_refer_to_itself() {
 }
 
 #[test]
-fn a_floor_skips_the_ids_that_may_be_lost() {
+fn a_restart_from_older_disks_skips_the_lost_ids() {
     let mut registry = Registry::new();
-    registry.append(registry.state.raise_floor(SchemaId(1000)));
-    assert!(registry.state.raise_floor(SchemaId(10)).is_empty());
+    assert_eq!(registry.register_in(1, true, 1000, "A"), 1001);
+    let mut snapshot = registry.clone();
+    assert_eq!(registry.register_in(1, false, 2000, "B"), 1002);
+    assert_eq!(snapshot.register_in(1, true, 3000, "C"), 3001);
+    let length = snapshot.log.len();
+    assert_eq!((snapshot.register_in(2, true, 4000, "C"), snapshot.log.len()), (3001, length));
+}
+
+#[test]
+fn a_new_lineage_skips_a_burst_and_guards_the_lost_ids() {
+    let mut registry = Registry::new();
+    registry.register_in(1, true, 1000, "A");
     registry.compact();
-    assert_eq!(registry.register("s", record("R", &[])), 1001);
+    assert_eq!(registry.register_in(2, false, 1000, "B"), 101_001);
+    assert_eq!(Registry::new().register_in(2, false, 1000, "B"), 101_001);
 
     registry.set_mode("IMPORT");
-    let lost = with(record("Lost", &[]), json!({ "id": 1000 }));
+    let lost = with(record("Lost", &[]), json!({ "id": 1002 }));
     assert!(registry.fails("POST /subjects/t/versions", lost.clone(), 42205).contains("force=true"));
     registry.ok("POST /subjects/t/versions?force=true", lost);
+}
+
+#[test]
+fn repeated_rollbacks_differ_also_above_imported_ids() {
+    let mut registry = Registry::new();
+    registry.set_mode("IMPORT");
+    registry.register("s", with(record("R", &[]), json!({ "id": 900_000_000 })));
+    registry.set_mode("READWRITE");
+    let first = registry.clone().register_in(2, true, 1000, "A");
+    assert_eq!((first, registry.register_in(3, true, 1060, "B")), (900_101_001, 900_101_061));
 }
 
 #[test]

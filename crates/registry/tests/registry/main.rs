@@ -9,3 +9,4 @@ mod ids;
 mod limits;
 mod random;
 mod replay;
+mod revisions;

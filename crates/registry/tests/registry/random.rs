@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use chronik_registry::SchemaId;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -86,7 +85,7 @@ proptest! {
                 Step::RollBack { steps } => {
                     registry = snapshots[snapshots.len().saturating_sub(steps + 1)].clone();
                     // The clock advances faster than ids are assigned.
-                    registry.append(registry.state.raise_floor(SchemaId(100 + 2 * time as i32)));
+                    registry.register_in(2 + time as u64, true, 100 + 3 * time as i64, &format!("After{time}"));
                 }
             }
             let all = registry.call("GET /schemas?deleted=true");

@@ -21,7 +21,7 @@ use crate::json::Purpose;
 use crate::registry::Registry;
 use crate::schema::Schema;
 use crate::wire::{self, Field, SchemaId};
-use crate::{Decoder, Inconclusive, MAX_FILE_ERROR, Prefix, ProtoFiles, RegistryConfig, one_line, worker};
+use crate::{Decoder, Inconclusive, MAX_FILE_ERROR, Prefix, ProtoFiles, RegistrySource, one_line, worker};
 
 /// A call of [`Encoder::encode`] ends after this many bytes, because defaults can make a short line large.
 const TURN_OUTPUT_BYTES: usize = 4 << 20;
@@ -114,7 +114,7 @@ pub struct Encoder {
 impl Encoder {
     /// Finds out which schemas the topic's keys and values have. `choices` has that of the keys first.
     pub async fn new(
-        registry: Option<RegistryConfig>,
+        registry: Option<RegistrySource>,
         files: Option<ProtoFiles>,
         topic: &str,
         choices: [SchemaChoice; 2],
@@ -216,7 +216,7 @@ impl Encoder {
 
     async fn step(&self, &Draft { field, content, headers }: &Draft<'_>) -> Result<Step> {
         let (target, header) =
-            (self.targets[field as usize].as_ref(), field.header(headers).map(<[u8]>::to_vec));
+            (self.targets[field as usize].as_ref(), wire::header(field, headers).map(<[u8]>::to_vec));
         let id_of = |bytes| {
             header.as_deref().and_then(wire::split_id).or_else(|| wire::split_id(bytes)).map(|it| it.0)
         };

@@ -1,7 +1,8 @@
-//! The client of a Confluent-compatible schema registry. It only reads. `sources` decides what to request for a schema.
+//! The client of a Confluent-compatible schema registry, or of the [`cluster`]'s own. It only reads. `sources` decides what to request for a schema.
 //!
 //! Must never: follow a redirect, which would carry the credentials elsewhere; quote a response, which may echo them.
 
+mod cluster;
 mod sources;
 
 use std::collections::HashMap;
@@ -9,6 +10,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
+use chronik_common::admin::AdminClient;
 use chronik_http::{ReadError, Route, root_cause};
 use parking_lot::Mutex;
 use reqwest::header::ACCEPT;
@@ -29,7 +31,27 @@ const ABSENCE_LIFETIME: Duration = Duration::from_secs(30);
 /// Records outlive the soft deletion of their schemas.
 const DELETED: (&str, &str) = ("deleted", "true");
 
-/// How to reach a registry.
+/// The registry that has the schemas.
+#[derive(Clone)]
+pub enum RegistrySource {
+    /// One with Confluent's API.
+    Outside(RegistryConfig),
+    /// The cluster's own, through its admin API. A cluster without one counts as having no schemas.
+    Cluster {
+        /// The client of the admin API.
+        client: AdminClient,
+        /// See [`RegistryConfig::trusts_ids`].
+        trusts_ids: bool,
+    },
+}
+
+impl From<RegistryConfig> for RegistrySource {
+    fn from(config: RegistryConfig) -> Self {
+        Self::Outside(config)
+    }
+}
+
+/// How to reach a registry with Confluent's API.
 #[derive(Clone)]
 pub struct RegistryConfig {
     /// The addresses of its instances, separated by commas and tried in order.
@@ -53,12 +75,21 @@ pub struct Credentials {
     pub password: String,
 }
 
-pub(crate) struct Registry {
-    http: Client,
+struct Http {
+    proxied: Client,
     /// For the addresses that must not pass through a proxy, if there are any.
     direct: Option<Client>,
     urls: Vec<Url>,
     credentials: Option<Credentials>,
+}
+
+enum Transport {
+    Http(Http),
+    Cluster(AdminClient),
+}
+
+pub(crate) struct Registry {
+    transport: Transport,
     /// The last failure of all addresses, and its time.
     outage: Mutex<Option<(String, Instant)>>,
     /// The results of [`Self::has_subject`], and their times.
@@ -106,8 +137,8 @@ fn client(config: &RegistryConfig, urls: &[Url], route: Route) -> Result<Client>
         .map_err(|error| failed(root_cause(&error)))
 }
 
-impl Registry {
-    pub fn new(config: RegistryConfig) -> Result<Self> {
+impl Http {
+    fn new(config: RegistryConfig) -> Result<Self> {
         let urls = parse_urls(&config.urls)?;
         if config.ca_file.is_some() && urls.iter().all(|url| url.scheme() == "http") {
             bail!(
@@ -115,120 +146,16 @@ impl Registry {
                         --schema-registry-ca-file"
             );
         }
-        let http = client(&config, &urls, Route::Proxied)?;
+        let proxied = client(&config, &urls, Route::Proxied)?;
         let direct = urls
             .iter()
             .any(|url| Route::to(url) == Route::Direct)
             .then(|| client(&config, &urls, Route::Direct));
-        let direct = direct.transpose()?;
-        let RegistryConfig { credentials, trusts_ids, .. } = config;
-        Ok(Self {
-            http,
-            direct,
-            urls,
-            credentials,
-            outage: Mutex::default(),
-            subjects: Mutex::default(),
-            trusts_ids,
-            includes_json: false,
-        })
-    }
-
-    pub fn include_json_schemas(&mut self) {
-        self.includes_json = true;
-    }
-
-    /// Returns the id of a version, by default the latest. `None`: the registry reports that it has no such version.
-    pub async fn id_of_version(&self, subject: &str, version: Option<u32>) -> Result<Option<SchemaId>> {
-        #[derive(Deserialize)]
-        struct Version {
-            id: i32,
-        }
-        let version = version.map_or_else(|| "latest".to_owned(), |number| number.to_string());
-        let path = ["subjects", subject, "versions", &version];
-        let found = self.try_addresses::<Version>(&path, &[], Absence::Reported).await;
-        Ok(found.map_err(Failure::into_error)?.map(|version| SchemaId::Number(version.id)))
-    }
-
-    /// Whether a subject exists, or has existed; `None` if the registry does not report it.
-    pub async fn has_subject(&self, subject: String) -> Option<bool> {
-        let previous = self.subjects.lock().get(&subject).copied();
-        if let Some((exists, since)) = previous
-            && (exists == Some(true) || since.elapsed() < ABSENCE_LIFETIME)
-        {
-            return exists;
-        }
-        let path = ["subjects", &subject, "versions"];
-        let exists = match self.get_optional::<Vec<IgnoredAny>>(&path, &[DELETED]).await {
-            Ok(versions) => Some(versions.is_some()),
-            Err(_) => previous.and_then(|(exists, _)| exists),
-        };
-        self.subjects.lock().insert(subject, (exists, Instant::now()));
-        exists
-    }
-
-    /// Returns the context that the URL selects with `/contexts/.NAME`, without its dot.
-    fn url_context(&self) -> Option<&str> {
-        let (_, name) = self.urls.first()?.path().trim_end_matches('/').rsplit_once("/contexts/")?;
-        Some(context_name(name))
-    }
-
-    fn is_down(&self) -> bool {
-        self.outage.lock().as_ref().is_some_and(|(_, since)| since.elapsed() < PAUSE)
-    }
-
-    /// Returns `None` for status 404. If all addresses fail, no request is sent for [`PAUSE`].
-    async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Option<T>> {
-        self.try_addresses(path, query, Absence::Status).await.map_err(|failure| {
-            if let Failure::Registry(error) = &failure {
-                *self.outage.lock() = Some((error.clone(), Instant::now()));
-            }
-            failure.into_error()
-        })
-    }
-
-    /// Like [`Self::get`], for a route that a registry may lack or restrict. Its failure does not delay other requests.
-    async fn get_optional<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        query: &[(&str, &str)],
-    ) -> Result<Option<T>> {
-        self.try_addresses(path, query, Absence::Status).await.map_err(Failure::into_error)
-    }
-
-    async fn try_addresses<T: DeserializeOwned>(
-        &self,
-        path: &[&str],
-        query: &[(&str, &str)],
-        absence: Absence,
-    ) -> Result<Option<T>, Failure> {
-        if let Some((error, since)) = &*self.outage.lock()
-            && since.elapsed() < PAUSE
-        {
-            // This is no new failure of the registry, so it does not extend the pause.
-            return Err(Failure::Schema(error.clone()));
-        }
-        let mut error = String::new();
-        for base in &self.urls {
-            let mut url = base.clone();
-            if let Ok(mut segments) = url.path_segments_mut() {
-                segments.pop_if_empty().extend(path);
-            }
-            for (name, value) in query {
-                url.query_pairs_mut().append_pair(name, value);
-            }
-            let failure = |why: &str| format!("the schema registry at {base} {why}");
-            match self.request(url, absence).await {
-                Ok(response) => return Ok(response),
-                Err(Failure::Schema(why)) => return Err(Failure::Schema(failure(&why))),
-                Err(Failure::Registry(why)) => error = failure(&why),
-            }
-        }
-        Err(Failure::Registry(error))
+        Ok(Self { proxied, direct: direct.transpose()?, urls, credentials: config.credentials })
     }
 
     async fn request<T: DeserializeOwned>(&self, url: Url, absence: Absence) -> Result<Option<T>, Failure> {
-        let http = self.direct.as_ref().filter(|_| Route::to(&url) == Route::Direct).unwrap_or(&self.http);
+        let http = self.direct.as_ref().filter(|_| Route::to(&url) == Route::Direct).unwrap_or(&self.proxied);
         let mut request =
             http.get(url).header(ACCEPT, "application/vnd.schemaregistry.v1+json, application/json");
         if let Some(Credentials { user, password }) = &self.credentials {
@@ -279,6 +206,131 @@ impl Registry {
         serde_json::from_slice(&body)
             .map(Some)
             .map_err(|_| Failure::Schema("sent something other than a schema; check the URL".into()))
+    }
+}
+
+impl Registry {
+    pub fn new(source: RegistrySource) -> Result<Self> {
+        let (trusts_ids, transport) = match source {
+            RegistrySource::Outside(config) => (config.trusts_ids, Transport::Http(Http::new(config)?)),
+            RegistrySource::Cluster { client, trusts_ids } => (trusts_ids, Transport::Cluster(client)),
+        };
+        Ok(Self {
+            transport,
+            outage: Mutex::default(),
+            subjects: Mutex::default(),
+            trusts_ids,
+            includes_json: false,
+        })
+    }
+
+    /// Whether it is the cluster's own, which the user has not asked for.
+    pub fn is_implicit(&self) -> bool {
+        matches!(self.transport, Transport::Cluster(_))
+    }
+
+    pub fn include_json_schemas(&mut self) {
+        self.includes_json = true;
+    }
+
+    /// Returns the id of a version, by default the latest. `None`: the registry reports that it has no such version.
+    pub async fn id_of_version(&self, subject: &str, version: Option<u32>) -> Result<Option<SchemaId>> {
+        #[derive(Deserialize)]
+        struct Version {
+            id: i32,
+        }
+        let version = version.map_or_else(|| "latest".to_owned(), |number| number.to_string());
+        if let Transport::Cluster(client) = &self.transport {
+            let found = self.list(client, &[("subject", subject.to_owned()), ("version", version)]).await?;
+            return Ok(found.first().map(|version| SchemaId::Number(version.id)));
+        }
+        let path = ["subjects", subject, "versions", &version];
+        let found = self.try_addresses::<Version>(&path, &[], Absence::Reported).await;
+        Ok(found.map_err(Failure::into_error)?.map(|version| SchemaId::Number(version.id)))
+    }
+
+    /// Whether a subject exists, or has existed; `None` if the registry does not report it.
+    pub async fn has_subject(&self, subject: String) -> Option<bool> {
+        let previous = self.subjects.lock().get(&subject).copied();
+        if let Some((exists, since)) = previous
+            && (exists == Some(true) || since.elapsed() < ABSENCE_LIFETIME)
+        {
+            return exists;
+        }
+        let exists = if let Transport::Cluster(client) = &self.transport {
+            self.stored_version(client, &subject, "latest".to_owned()).await.map(|found| found.is_some())
+        } else {
+            let path = ["subjects", &subject, "versions"];
+            self.get_optional::<Vec<IgnoredAny>>(&path, &[DELETED]).await.map(|versions| versions.is_some())
+        };
+        let exists = exists.ok().or_else(|| previous.and_then(|(exists, _)| exists));
+        self.subjects.lock().insert(subject, (exists, Instant::now()));
+        exists
+    }
+
+    /// Returns the context that the URL selects with `/contexts/.NAME`, without its dot.
+    fn url_context(&self) -> Option<&str> {
+        let Transport::Http(http) = &self.transport else { return None };
+        let (_, name) = http.urls.first()?.path().trim_end_matches('/').rsplit_once("/contexts/")?;
+        Some(context_name(name))
+    }
+
+    fn is_down(&self) -> bool {
+        self.outage.lock().as_ref().is_some_and(|(_, since)| since.elapsed() < PAUSE)
+    }
+
+    /// Returns `None` for status 404. If all addresses fail, no request is sent for [`PAUSE`].
+    async fn get<T: DeserializeOwned>(&self, path: &[&str], query: &[(&str, &str)]) -> Result<Option<T>> {
+        self.try_addresses(path, query, Absence::Status).await.map_err(|failure| {
+            if let Failure::Registry(error) = &failure {
+                *self.outage.lock() = Some((error.clone(), Instant::now()));
+            }
+            failure.into_error()
+        })
+    }
+
+    /// Like [`Self::get`], for a route that a registry may lack or restrict. Its failure does not delay other requests.
+    async fn get_optional<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+    ) -> Result<Option<T>> {
+        self.try_addresses(path, query, Absence::Status).await.map_err(Failure::into_error)
+    }
+
+    fn check_not_paused(&self) -> Result<(), Failure> {
+        match &*self.outage.lock() {
+            // This is no new failure of the registry, so it does not extend the pause.
+            Some((error, since)) if since.elapsed() < PAUSE => Err(Failure::Schema(error.clone())),
+            _ => Ok(()),
+        }
+    }
+
+    async fn try_addresses<T: DeserializeOwned>(
+        &self,
+        path: &[&str],
+        query: &[(&str, &str)],
+        absence: Absence,
+    ) -> Result<Option<T>, Failure> {
+        let Transport::Http(http) = &self.transport else { return Ok(None) };
+        self.check_not_paused()?;
+        let mut error = String::new();
+        for base in &http.urls {
+            let mut url = base.clone();
+            if let Ok(mut segments) = url.path_segments_mut() {
+                segments.pop_if_empty().extend(path);
+            }
+            for (name, value) in query {
+                url.query_pairs_mut().append_pair(name, value);
+            }
+            let failure = |why: &str| format!("the schema registry at {base} {why}");
+            match http.request(url, absence).await {
+                Ok(response) => return Ok(response),
+                Err(Failure::Schema(why)) => return Err(Failure::Schema(failure(&why))),
+                Err(Failure::Registry(why)) => error = failure(&why),
+            }
+        }
+        Err(Failure::Registry(error))
     }
 }
 

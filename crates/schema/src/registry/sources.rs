@@ -5,9 +5,10 @@
 use std::collections::HashMap;
 
 use anyhow::{Context, Result, anyhow, bail};
+use chronik_admin_types::v1::{SchemaReference, SchemaVersion};
 use serde::Deserialize;
 
-use super::{DELETED, MAX_BYTES, Registry, context_name};
+use super::{DELETED, MAX_BYTES, Registry, Transport, context_name};
 use crate::evidence::Subjects;
 use crate::{Inconclusive, SchemaId};
 use chronik_formats::protobuf::built_in::is_built_in;
@@ -67,6 +68,17 @@ impl Registry {
     /// Fetches a schema for the keys or values that have this subject under the default naming strategy.
     pub async fn fetch(&self, id: SchemaId, subject: &str) -> Result<Registered> {
         let missing = || format!("the schema registry has no schema {id}");
+        if let Transport::Cluster(client) = &self.transport {
+            let versions = self.versions_of(client, id, subject).await?;
+            let subjects = versions.iter().filter(|_| matches!(id, SchemaId::Number(_)));
+            let subjects = Subjects(subjects.map(|version| version.subject.clone()).collect());
+            let root = Response::from(versions.into_iter().next().with_context(missing)?);
+            return Ok(Registered {
+                format: root.format()?,
+                sources: self.sources(root, "").await?,
+                subjects,
+            });
+        }
         let text = id.to_string();
         if let SchemaId::Guid(_) = id {
             let root: Response = self.get(&["schemas", "guids", &text], &[]).await?.with_context(missing)?;
@@ -246,7 +258,14 @@ impl Registry {
     ) -> Result<Option<Response>> {
         let path = ["subjects", &reference.subject, "versions", &reference.version()];
         let described = || format!("{} refers to {}", by.description(), reference.origin());
-        match self.get::<Response>(&path, &[DELETED]).await {
+        let response = if let Transport::Cluster(client) = &self.transport {
+            self.stored_version(client, &reference.subject, reference.version())
+                .await
+                .map(|it| it.map(Response::from))
+        } else {
+            self.get(&path, &[DELETED]).await
+        };
+        match response {
             Ok(Some(response)) => Ok(Some(response)),
             _ if format == Format::Protobuf && is_built_in(&reference.name) && !self.is_down() => Ok(None),
             Ok(None) => Err(anyhow!("{}, which the registry does not have", described())),
@@ -273,6 +292,22 @@ impl Reference {
 
     fn origin(&self) -> String {
         format!("version {} of subject {}", self.version(), self.subject)
+    }
+}
+
+impl From<SchemaVersion> for Response {
+    fn from(version: SchemaVersion) -> Self {
+        let reference = |it: SchemaReference| Reference {
+            name: it.name,
+            subject: it.subject,
+            version: it.version.unwrap_or(-1),
+        };
+        Self {
+            schema: version.schema,
+            subject: Some(version.subject),
+            schema_type: Some(version.format.to_string().to_uppercase()),
+            references: Some(version.references.into_iter().map(reference).collect()),
+        }
     }
 }
 

@@ -96,7 +96,7 @@ pub async fn matches(
 
 /// Fails if a value, which no decoder has read, names a schema.
 fn require_no_schema(value: &[u8], headers: &[RecordHeader]) -> Result<(), NotCompared> {
-    let mut places = [Field::Value.header(headers), Some(value)].into_iter().flatten();
+    let mut places = [wire::header(Field::Value, headers), Some(value)].into_iter().flatten();
     if places.any(|place| wire::split_id(place).is_some()) {
         let reason = "the value names a schema; pass --schema-registry or --proto, without --no-decode";
         return Err(NotCompared::Failed(reason.into()));

@@ -34,7 +34,7 @@ impl Mock {
     fn new(respond: impl Fn(&str) -> (u16, String) + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let config = config(&listener, Duration::from_mins(1));
-        let decoder = Decoder::new(Some(config.clone()), None).unwrap();
+        let decoder = Decoder::new(Some(config.clone().into()), None).unwrap();
         let requests = Arc::new(AtomicUsize::new(0));
         let counter = Arc::clone(&requests);
         std::thread::spawn(move || {
@@ -340,7 +340,7 @@ async fn a_failed_registry_is_not_queried_for_each_schema() {
 
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let config = config(&silent, Duration::from_millis(50));
-    let decoder = Decoder::new(Some(config.clone()), None).unwrap();
+    let decoder = Decoder::new(Some(config.clone().into()), None).unwrap();
     Mock { config, decoder, requests: Arc::default() }.rejects(&[], "did not respond in time").await;
 }
 

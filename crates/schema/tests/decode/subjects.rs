@@ -124,7 +124,8 @@ async fn a_longer_key_a_header_or_the_user_confirms_a_schema() {
         (1_u64 << 48).to_string()
     );
 
-    let trusting = Decoder::new(Some(RegistryConfig { trusts_ids: true, ..mock.config }), None).unwrap();
+    let trusting =
+        Decoder::new(Some(RegistryConfig { trusts_ids: true, ..mock.config }.into()), None).unwrap();
     assert_eq!(key(&trusting, "stock", &number, None).await, "8192");
 }
 
@@ -253,7 +254,7 @@ async fn a_guid_takes_the_references_of_its_context() {
     ] {
         let config = contexts(names, ids_status).config;
         let decoder =
-            Decoder::new(Some(RegistryConfig { urls: config.urls + suffix, ..config }), None).unwrap();
+            Decoder::new(Some(RegistryConfig { urls: config.urls + suffix, ..config }.into()), None).unwrap();
         let decoding = decoder.decode("t", Field::Value, &[2], &guid).await;
         assert!(!matches!(&decoding, Some(Err(undecoded)) if !undecoded.may_be_valid));
         let shown = shown(decoding);

@@ -22,7 +22,13 @@ pub(crate) enum Part {
 pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>> {
     let Some(topic) = look.data.model.topics.get(index) else { return Vec::new() };
     let mut bands = Vec::new();
-    for part in [topic_use::Part::Settings, topic_use::Part::Clients, topic_use::Part::Groups] {
+    let parts = [
+        topic_use::Part::Settings,
+        topic_use::Part::Schemas,
+        topic_use::Part::Clients,
+        topic_use::Part::Groups,
+    ];
+    for part in parts.into_iter().filter(|part| topic_use::is_shown(look, &topic.name, *part)) {
         let (least, best) = topic_use::want(look, &topic.name, part, width);
         bands.push(whole(Part::Use(part), least, best));
     }

@@ -1,4 +1,4 @@
-//! The settings of a topic, and the clients and groups that use it.
+//! The settings of a topic, the schemas in its records, and the clients and groups that use it.
 
 use chronik_admin_types::v1::{ClientActivity, TopicConfigEntry};
 use chronik_util::units::grouped;
@@ -13,6 +13,7 @@ use crate::event::TopicReport;
 use crate::panels::{Look, Want};
 use crate::state::Data;
 use crate::state::listing::{Choice, Within, list};
+use crate::texts;
 use crate::views::{View, clients};
 
 /// The settings that are shown even if they have their default values.
@@ -25,6 +26,7 @@ const MAX_ROWS: usize = 5;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     Settings,
+    Schemas,
     Clients,
     Groups,
 }
@@ -44,6 +46,7 @@ impl<'a> Content<'a> {
     fn of(look: Look<'a>, topic: &str, part: Part) -> Self {
         let content = match part {
             Part::Settings => report(look, topic).and_then(settings).map(Self::Text),
+            Part::Schemas => report(look, topic).and_then(schemas).map(Self::Text),
             Part::Clients => client_list(look, topic).and_then(|all| {
                 let (view, data) = (View::Clients, Data { clients: &all.clients, ..look.data });
                 let listed = list(view.rows(), data, &Choice::default());
@@ -87,6 +90,28 @@ fn settings(report: &TopicReport) -> Result<Vec<Paragraph>, &str> {
     Ok([("Settings", own), ("Defaults", defaults)].into_iter().filter_map(paragraph).collect())
 }
 
+/// Whether the panel applies to the topic.
+pub(super) fn is_shown(look: Look<'_>, topic: &str, part: Part) -> bool {
+    part != Part::Schemas || report(look, topic).is_ok_and(|report| report.schemas.is_some())
+}
+
+fn schemas(report: &TopicReport) -> Result<Vec<Paragraph>, &str> {
+    let report = report.schemas.as_ref().ok_or("None.")?.as_ref().map_err(String::as_str)?;
+    let uses = report.schemas.iter().map(|it| {
+        let unread = if it.unread_by.is_empty() {
+            String::new()
+        } else {
+            format!(": unread by {}", it.unread_by.join(", "))
+        };
+        format!("{}s with {}{unread}", it.schema.field, texts::record_schema(&it.schema))
+    });
+    let lines: Vec<_> = texts::missing_schemas(report).into_iter().chain(uses).collect();
+    if lines.is_empty() {
+        return Err("There are no records.");
+    }
+    Ok(lines.iter().map(|line| Paragraph::new("", DIM, line)).collect())
+}
+
 pub(super) fn want(look: Look<'_>, topic: &str, part: Part, width: u16) -> Want {
     let rows = match Content::of(look, topic, part) {
         Content::Text(text) => height(&text, width).saturating_add(1),
@@ -100,6 +125,7 @@ pub(super) fn draw(look: Look<'_>, topic: &str, part: Part, buffer: &mut Buffer,
     let mut notes = Vec::new();
     let title = match part {
         Part::Settings => topic,
+        Part::Schemas => "schemas in the records",
         Part::Clients => {
             if let Ok(all) = client_list(look, topic) {
                 notes.push(clients::period(all));

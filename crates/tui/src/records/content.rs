@@ -3,7 +3,7 @@
 //! Every row has passed through `chronik_common::record_text`. The size of the result is bounded.
 
 use chronik_admin_types::v1::{RecordBytes, RecordView};
-use chronik_common::record_text::{escaped, hex, hex_dump};
+use chronik_common::record_text::{escaped, hex, hex_dump, indented_json};
 use chronik_util::units;
 use serde::de::IgnoredAny;
 
@@ -14,8 +14,6 @@ const MAX_BYTES: usize = 256 << 10;
 const MAX_LINES: usize = 20_000;
 /// A larger value is not checked for JSON.
 const MAX_JSON: usize = 8 << 20;
-/// JSON is indented up to this depth.
-const MAX_DEPTH: usize = 16;
 /// The most headers that are shown, and the most bytes of a header's key or value.
 const MAX_HEADERS: usize = 200;
 const MAX_HEADER_BYTES: usize = 1024;
@@ -161,39 +159,8 @@ fn inline(bytes: &RecordBytes) -> String {
     }
 }
 
-/// Indents JSON, or its beginning. Only white space changes: the order of fields and the digits of numbers stay.
 fn indented(json: &str) -> Vec<Row> {
-    let mut rows = Vec::new();
-    let (mut name, mut text) = (String::new(), String::new());
-    let (mut depth, mut in_string, mut is_escaped) = (0_usize, false, false);
-    let mut previous = None;
-    for letter in json.chars() {
-        if in_string {
-            (in_string, is_escaped) = (is_escaped || letter != '"', !is_escaped && letter == '\\');
-            text.push(letter);
-            continue;
-        }
-        if letter.is_ascii_whitespace() {
-            continue;
-        }
-        let (follows_opening, closes) = (matches!(previous, Some('{' | '[')), matches!(letter, '}' | ']'));
-        depth = (depth + usize::from(follows_opening)).saturating_sub(usize::from(closes));
-        // An empty object or array stays in one line.
-        if follows_opening != closes || previous == Some(',') {
-            rows.push(Row::Text(safe(&std::mem::take(&mut name)), safe(&text)));
-            if rows.len() >= MAX_LINES {
-                return rows;
-            }
-            text = "  ".repeat(depth.min(MAX_DEPTH));
-        }
-        text.push(letter);
-        if letter == ':' {
-            name = std::mem::take(&mut text) + " ";
-        }
-        (in_string, previous) = (letter == '"', Some(letter));
-    }
-    rows.push(Row::Text(safe(&name), safe(&text)));
-    rows
+    indented_json(json, MAX_LINES).iter().map(|(name, text)| Row::Text(safe(name), safe(text))).collect()
 }
 
 /// Breaks a row at the right edge. No character is dropped.

@@ -150,7 +150,12 @@ pub(super) fn dashboard(view: View) -> State {
         value: value.into(),
         origin: origin.into(),
     });
-    let report = TopicReport { topic: topic(0), settings: Ok(settings.into()), clients: Ok(clients(3)) };
+    let report = TopicReport {
+        topic: topic(0),
+        settings: Ok(settings.into()),
+        clients: Ok(clients(3)),
+        schemas: None,
+    };
     state.on(Event::QueryFinished(QueryResult::Topic(Box::new(report))));
     state
 }

@@ -201,7 +201,8 @@ async fn group_configs(call: Call, (): ()) -> Result<GroupConfigs, ApiError> {
 async fn topic_configs(call: Call, (): ()) -> Result<TopicConfigs, ApiError> {
     let snapshot = look(&call, &Query::declared(&call)?).await?;
     let topics = snapshot.image.topics().filter(|topic| {
-        !topic.internal && call.caller.sees_topic(&topic.name) && sees_settings(&call.caller, &topic.name)
+        let is_managed = topic.internal || snapshot.image.is_registry_topic(&topic.name);
+        !is_managed && call.caller.sees_topic(&topic.name) && sees_settings(&call.caller, &topic.name)
     });
     let topics = topics.map(|topic| {
         let overrides = topic.config.iter().filter(|(name, _)| setting_names().any(|it| it == name.as_str()));

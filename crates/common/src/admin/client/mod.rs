@@ -15,6 +15,7 @@ mod error;
 mod exchange;
 mod records;
 mod rounds;
+mod schemas;
 mod sse;
 mod stream;
 mod tls;

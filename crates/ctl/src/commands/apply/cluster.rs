@@ -8,8 +8,9 @@ use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
 use chronik_admin_types::ErrorCode::{self, AclDenied};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    Acls, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest, GROUP_CONFIGS, LIST_QUOTAS,
-    LIST_USERS, TOPIC_CONFIGS, TopicDefinition,
+    Acls, CHECK_SCHEMAS, CheckSchemasRequest, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest,
+    GROUP_CONFIGS, LIST_QUOTAS, LIST_USERS, SchemaProposal, SchemaVerdict, SchemaVersion, TOPIC_CONFIGS,
+    TopicDefinition,
 };
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -19,7 +20,7 @@ use strum::VariantArray;
 
 use super::state::{Section, State, Topic};
 use crate::support::table::word;
-use crate::support::{acl_pages, dependants};
+use crate::support::{acl_pages, dependants, schemas as registry};
 
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 pub(super) const IN_FLIGHT: usize = 32;
@@ -33,7 +34,10 @@ pub(super) async fn read(client: &AdminClient, sections: &[Section]) -> Result<S
 /// Reads every section. A key that is bound to a principal exports its own part of the cluster, so the sections that
 /// it may not read are left out, and their names are returned.
 pub(super) async fn read_all(client: &AdminClient) -> Result<(State, Vec<&'static str>), CommandError> {
-    let (state, forbidden) = read_permitted(client, Section::VARIANTS).await?;
+    let has_registry = client.has_registry().await?;
+    let sections: Vec<_> =
+        Section::VARIANTS.iter().copied().filter(|it| *it != Section::Schemas || has_registry).collect();
+    let (state, forbidden) = read_permitted(client, &sections).await?;
     if !forbidden.is_empty() && forbidden.iter().all(|(_, problem)| problem.code != AclDenied) {
         return Err(forbidden_error(&state, &forbidden));
     }
@@ -53,6 +57,7 @@ async fn read_permitted(
         let result = async {
             match section {
                 Section::Topics => state.topics = Some(topics(client).await?),
+                Section::Schemas => state.schemas = Some(schemas(client).await?),
                 Section::Users => {
                     let users = client.fetch(&LIST_USERS, [], &[]).await?.users;
                     state.users = Some(users.into_iter().map(|user| user.name).collect());
@@ -137,6 +142,43 @@ async fn topics(client: &AdminClient) -> Result<BTreeMap<String, Topic>, AdminEr
     };
     let all = client.fetch(&TOPIC_CONFIGS, [], &[]).await?.topics;
     Ok(all.into_iter().map(|(name, definition)| (name, topic(definition))).collect())
+}
+
+async fn schemas(client: &AdminClient) -> Result<Vec<SchemaProposal>, AdminError> {
+    let (subjects, versions) =
+        (registry::subjects(client, false).await?, registry::versions(client, &[]).await?);
+    let own = subjects.subjects.into_iter().filter(|it| it.has_own_compatibility);
+    let levels: BTreeMap<_, _> = own.map(|it| (it.subject, it.compatibility)).collect();
+    let proposal = |it: SchemaVersion| SchemaProposal {
+        compatibility: levels.get(&it.subject).cloned(),
+        schema: registry::readable(it.format, &it.schema),
+        subject: it.subject,
+        version: Some(it.version),
+        format: it.format,
+        references: it.references,
+    };
+    Ok(versions.into_iter().map(proposal).collect())
+}
+
+/// Has a node check ordered schemas. Returns their verdicts in that order.
+pub(super) async fn check_schemas(
+    client: &AdminClient,
+    all: &[SchemaProposal],
+    check_rights: bool,
+) -> Result<Vec<SchemaVerdict>, AdminError> {
+    let mut verdicts = vec![SchemaVerdict::default(); all.len()];
+    for indexes in super::schemas::requests(all) {
+        let request = CheckSchemasRequest {
+            schemas: indexes.iter().map(|it| all[*it].clone()).collect(),
+            check_rights,
+        };
+        for (index, verdict) in
+            indexes.into_iter().zip(client.send(&CHECK_SCHEMAS, [], &request).await?.verdicts)
+        {
+            verdicts[index] = verdict;
+        }
+    }
+    Ok(verdicts)
 }
 
 /// Reads all ACL entries. A node of version 2.6 truncates the list, which is then read again in parts, by one more

@@ -9,10 +9,11 @@ use std::ops::Range;
 
 use chronik_acl::{Binding, PatternType};
 use chronik_admin_types::v1::{
-    ALTER_GROUP, ALTER_QUOTA, ALTER_TOPIC, AclEntry, AclFilter, AclPattern, AlterGroupRequest,
-    AlterQuotaRequest, AlterTopicRequest, AlteredGroup, CREATE_ACLS, CREATE_TOPIC, CREATE_USER,
-    CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DELETE_ACLS, DELETE_TOPIC, DELETE_USER,
-    DeleteAclsRequest, DeleteTopicRequest, DeleteUserRequest, TopicAnswer,
+    ALTER_GROUP, ALTER_QUOTA, ALTER_SUBJECT, ALTER_TOPIC, AclEntry, AclFilter, AclPattern, AlterGroupRequest,
+    AlterQuotaRequest, AlterSubjectRequest, AlterTopicRequest, AlteredGroup, CREATE_ACLS, CREATE_TOPIC,
+    CREATE_USER, CreateAclsRequest, CreateTopicRequest, CreateUserRequest, DELETE_ACLS, DELETE_SCHEMA,
+    DELETE_TOPIC, DELETE_USER, DeleteAclsRequest, DeleteSchemaRequest, DeleteTopicRequest, DeleteUserRequest,
+    INHERITED_SETTING, REGISTER_SCHEMA, RegisterSchemaRequest, SchemaProposal, TopicAnswer,
 };
 use chronik_common::admin::command::{Console, INTERRUPTED};
 use chronik_common::admin::{AdminClient, AdminError};
@@ -95,6 +96,15 @@ impl Sender<'_> {
                             &AlterQuotaRequest { entity, limits, dry_run: false, reason },
                         )
                         .await
+                }
+                Step::DeleteSubject(subject) => {
+                    let request = DeleteSchemaRequest {
+                        subject,
+                        dry_run: true,
+                        reason,
+                        ..DeleteSchemaRequest::default()
+                    };
+                    client.send(&DELETE_SCHEMA, [], &request).await.map(drop)
                 }
                 _ if !client.is_bound() => continue,
                 Step::CreateUser(name) => {
@@ -186,6 +196,42 @@ impl Sender<'_> {
                     .send(&ALTER_GROUP, [&group], &AlterGroupRequest { config, dry_run: false, reason })
                     .await?;
             }
+            Some(Step::AlterSubject(subject, level)) => {
+                let (subject, compatibility) =
+                    (Some(subject), level.or_else(|| Some(INHERITED_SETTING.to_owned())));
+                let request =
+                    AlterSubjectRequest { subject, compatibility, mode: None, dry_run: false, reason };
+                client.send(&ALTER_SUBJECT, [], &request).await?;
+            }
+            Some(Step::RegisterSchema(SchemaProposal {
+                subject,
+                version,
+                format,
+                schema,
+                references,
+                ..
+            })) => {
+                let request = RegisterSchemaRequest {
+                    subject,
+                    format,
+                    schema,
+                    references,
+                    version,
+                    force: false,
+                    dry_run: false,
+                    reason,
+                };
+                client.send(&REGISTER_SCHEMA, [], &request).await?;
+            }
+            Some(Step::DeleteSubject(subject)) => {
+                client
+                    .send(
+                        &DELETE_SCHEMA,
+                        [],
+                        &DeleteSchemaRequest { subject, reason, ..DeleteSchemaRequest::default() },
+                    )
+                    .await?;
+            }
             Some(step) => drop(self.change_topic(step, false).await?),
             None => {}
         }
@@ -233,10 +279,11 @@ pub(super) async fn apply(
     let work = async {
         for phase in changes.chunk_by_mut(|a, b| a.phase() == b.phase()) {
             let steps: Vec<_> = phase.iter().map(|change| change.step.clone()).collect();
+            let in_flight = if phase[0].phase().is_sequential() { 1 } else { IN_FLIGHT };
             let mut results = stream::iter(batches(&steps))
                 .take_while(|_| future::ready(exit_code.get() == 0))
                 .map(|batch| send(steps[batch.clone()].to_vec()).map(|result| (batch, result)))
-                .buffer_unordered(IN_FLIGHT);
+                .buffer_unordered(in_flight);
             while let Some((batch, result)) = results.next().await {
                 for change in &mut phase[batch] {
                     match &result {

@@ -19,6 +19,8 @@ use crate::support::table::word;
 #[derive(Debug, Clone)]
 pub(super) enum Item {
     Text(String),
+    /// Text that keeps its lines in the file, if the syntax allows it.
+    Lines(String),
     Integer(i64),
     Rate(f64),
     True,
@@ -31,7 +33,7 @@ type Entries = Vec<(String, Item)>;
 impl Serialize for Item {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {
-            Self::Text(text) => serializer.serialize_str(text),
+            Self::Text(text) | Self::Lines(text) => serializer.serialize_str(text),
             Self::Integer(number) => serializer.serialize_i64(*number),
             Self::Rate(rate) => serializer.serialize_f64(*rate),
             Self::True => serializer.serialize_bool(true),
@@ -63,6 +65,28 @@ pub(super) fn document(state: &State) -> Item {
             ])
         });
         topics.collect()
+    });
+    let schemas = state.schemas.as_ref().map(|schemas| {
+        let number = |version: Option<i32>| version.map(|version| Item::Integer(version.into()));
+        let subjects = schemas.chunk_by(|one, next| one.subject == next.subject);
+        let schemas = subjects.flat_map(|versions| versions.iter().enumerate()).map(|(index, it)| {
+            let references = it.references.iter().map(|it| {
+                map([
+                    ("name", Some(text(&it.name))),
+                    ("subject", Some(text(&it.subject))),
+                    ("version", number(it.version)),
+                ])
+            });
+            map([
+                ("subject", Some(text(&it.subject))),
+                ("version", number(it.version)),
+                ("compatibility", it.compatibility.as_deref().filter(|_| index == 0).map(text)),
+                ("format", Some(Item::Text(word(it.format)))),
+                ("references", (!it.references.is_empty()).then(|| Item::List(references.collect()))),
+                ("schema", Some(Item::Lines(it.schema.clone()))),
+            ])
+        });
+        schemas.collect()
     });
     let acls = state.acls.as_ref().map(|acls| {
         let mut combined: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -106,6 +130,7 @@ pub(super) fn document(state: &State) -> Item {
     map([
         ("cluster_id", state.cluster_id.as_deref().map(text)),
         ("topics", topics.map(Item::List)),
+        ("schemas", schemas.map(Item::List)),
         (
             "users",
             state.users.as_ref().map(|users| Item::List(users.iter().map(|user| text(user)).collect())),
@@ -194,7 +219,13 @@ fn toml(sections: &Entries, lines: &mut Vec<String>) {
 fn inline(item: &Item, format: Format) -> String {
     match item {
         Item::Text(text) if format == Format::Yaml && is_plain(text) => text.clone(),
-        Item::Text(text) => quoted(text),
+        Item::Lines(text) if is_literal(text) => match format {
+            Format::Yaml => text.lines().fold("|".to_owned(), |out, line| {
+                out + if line.is_empty() { "\n" } else { "\n      " } + line
+            }),
+            Format::Toml => format!("'''\n{text}'''"),
+        },
+        Item::Text(text) | Item::Lines(text) => quoted(text),
         Item::Integer(number) => number.to_string(),
         // TOML's integers have 64 bits.
         Item::Rate(rate) if *rate >= 1e18 => format!("{rate:e}"),
@@ -203,8 +234,28 @@ fn inline(item: &Item, format: Format) -> String {
         Item::List(items) => {
             format!("[{}]", items.iter().map(|item| inline(item, format)).collect::<Vec<_>>().join(", "))
         }
-        Item::Map(_) => "{}".to_owned(),
+        Item::Map(entries) => {
+            let separator = if format == Format::Yaml { ":" } else { " =" };
+            let pairs: Vec<_> = entries
+                .iter()
+                .map(|(key, item)| format!("{key}{separator} {}", inline(item, format)))
+                .collect();
+            format!("{{{}}}", pairs.join(", "))
+        }
     }
+}
+
+/// Whether YAML's and TOML's literal blocks return the text as it is.
+fn is_literal(text: &str) -> bool {
+    text.strip_suffix('\n').is_some_and(|lines| lines.trim() == lines && !lines.is_empty())
+        && !text.contains("'''")
+        && text.chars().all(|letter| letter == '\n' || is_shown(letter))
+}
+
+fn is_shown(letter: char) -> bool {
+    visible(letter.encode_utf8(&mut [0; 4])).chars().eq([letter])
+        && !letter.is_control()
+        && !matches!(letter, '\u{fffe}' | '\u{ffff}')
 }
 
 /// Whether the text needs no quotes in YAML, even if another tool rewrites the file.
@@ -221,12 +272,9 @@ fn is_plain(text: &str) -> bool {
 fn quoted(text: &str) -> String {
     let mut out = String::from('"');
     for letter in text.chars() {
-        let is_shown = visible(letter.encode_utf8(&mut [0; 4])).chars().eq([letter]);
         match letter {
             '"' | '\\' => out.extend(['\\', letter]),
-            _ if is_shown && !letter.is_control() && !matches!(letter, '\u{fffe}' | '\u{ffff}') => {
-                out.push(letter);
-            }
+            _ if is_shown(letter) => out.push(letter),
             // Writing to a String cannot fail.
             _ => drop(write!(out, "\\U{:08x}", u32::from(letter))),
         }
@@ -243,5 +291,10 @@ pub(super) fn names(state: &State) -> Vec<String> {
     let quotas =
         quotas.map(|(entity, _)| format!("quota {}", chronik_admin_types::v1::quota_entity_text(entity)));
     let groups = state.groups.iter().flatten().map(|(name, _)| format!("group {name}"));
-    topics.chain(users).chain(acls).chain(quotas).chain(groups).collect()
+    let schemas = state
+        .schemas
+        .iter()
+        .flatten()
+        .map(|it| format!("schema {} v{}", it.subject, it.version.unwrap_or_default()));
+    topics.chain(schemas).chain(users).chain(acls).chain(quotas).chain(groups).collect()
 }

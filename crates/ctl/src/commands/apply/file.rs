@@ -8,14 +8,18 @@ use std::fmt::Display;
 use chronik_acl::{
     Binding, CLUSTER_NAME, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
-use chronik_admin_types::v1::{QuotaEntity, quota_entity_text};
+use chronik_admin_types::v1::{
+    QuotaEntity, SchemaFormat, SchemaProposal, SchemaReference, quota_entity_text,
+};
 use chronik_config::validate_topic_name;
 use chronik_metadata::{ConfigError, check_acl, is_internal, tidy, validate_config};
 use chronik_quota::{Entity, Key, QuotaChange};
+use chronik_registry::Level;
 use chronik_util::nearest;
 use serde::Serialize;
-use strum::IntoEnumIterator;
+use strum::{IntoEnumIterator, VariantNames};
 
+use super::schemas;
 use super::state::{ENTITY_KEYS, KIND, Limits, Settings, State, Topic};
 use super::syntax::{self, FileError, Format, Node, Value};
 use crate::support::input;
@@ -37,14 +41,25 @@ pub(super) struct File {
     /// The line and the key of `cluster_id`, and of the topics and their counts, for mistakes that only the cluster
     /// reveals.
     positions: BTreeMap<String, (usize, String)>,
+    /// The schemas that are in files of their own, by their index.
+    schema_files: Vec<(usize, String)>,
 }
 
 impl File {
     pub fn parse(name: &str, bytes: &[u8], format: Format) -> Result<Self, FileError> {
         let root = syntax::parse(bytes, format)?;
         let root = Field { node: &root, key: String::new() };
-        let fields =
-            root.fields(&["cluster_id", "topics", "users", "acls", "quotas", "groups", "kind", "version"])?;
+        let fields = root.fields(&[
+            "cluster_id",
+            "topics",
+            "schemas",
+            "users",
+            "acls",
+            "quotas",
+            "groups",
+            "kind",
+            "version",
+        ])?;
         let mut file = Self { name: name.to_owned(), ..Self::default() };
         if let Some(kind) = fields.get("kind")
             && kind.text()? != KIND
@@ -56,14 +71,32 @@ impl File {
             file.remember("cluster_id".to_owned(), id);
         }
         file.state.topics = fields.get("topics").map(|list| file.topics(list)).transpose()?;
+        file.state.schemas = fields.get("schemas").map(|list| file.schemas(list)).transpose()?;
         file.state.users = fields.get("users").map(users).transpose()?;
         file.state.acls = fields.get("acls").map(acls).transpose()?;
         file.state.quotas = fields.get("quotas").map(quotas).transpose()?;
         file.state.groups = fields.get("groups").map(|list| file.groups(list)).transpose()?;
         if file.state.sections().is_empty() {
-            return Err(root.error("the file manages nothing; add topics, users, acls, quotas or groups"));
+            return Err(
+                root.error("the file manages nothing; add topics, schemas, users, acls, quotas or groups")
+            );
         }
         Ok(file)
+    }
+
+    /// Fills in the schemas that are in files of their own.
+    pub fn load_schemas(&mut self, read: impl Fn(&str) -> Result<String, String>) -> Result<(), String> {
+        for (index, path) in std::mem::take(&mut self.schema_files) {
+            let Some(mut schemas) = self.state.schemas.take() else { break };
+            schemas[index].schema = read(&path).map_err(|why| self.at_schema(index, why))?;
+            self.state.schemas = Some(schemas);
+        }
+        Ok(())
+    }
+
+    /// Renders a message about the schema with this index.
+    pub fn at_schema(&self, index: usize, message: String) -> String {
+        self.at(&format!("schema {index}"), message)
     }
 
     /// Renders a message about `cluster_id`.
@@ -116,6 +149,45 @@ impl File {
             topics.insert(name.to_owned(), topic);
         }
         Ok(topics)
+    }
+
+    /// The nodes validate the schemas. The result has each of them after those that it refers to.
+    fn schemas(&mut self, list: &Field<'_>) -> Result<Vec<SchemaProposal>, FileError> {
+        let (entries, mut seen, mut levels) = (list.items()?, Declarations::default(), BTreeMap::new());
+        let (mut all, mut paths) = (Vec::new(), Vec::new());
+        for entry in &entries {
+            let (proposal, path) = schema(entry)?;
+            let subject = &proposal.subject;
+            if let Some(version) = proposal.version {
+                seen.once(
+                    (subject.clone(), version),
+                    entry,
+                    format_args!("version {version} of subject {subject}"),
+                )?;
+            }
+            if let Some(level) = &proposal.compatibility
+                && let Some(other) =
+                    levels.insert(subject.clone(), level.clone()).filter(|other| other != level)
+            {
+                return Err(
+                    entry.error(format!("subject {subject} also has the compatibility {other}; keep one"))
+                );
+            }
+            all.push(proposal);
+            paths.push(path);
+        }
+        let order = schemas::order(&all).map_err(|index| {
+            entries[index].error("its references lead to a cycle; give each reference a version")
+        })?;
+        let mut ordered = Vec::new();
+        for (position, index) in order.into_iter().enumerate() {
+            self.remember(format!("schema {position}"), &entries[index]);
+            self.schema_files.extend(paths[index].take().map(|path| (position, path)));
+            let proposal = std::mem::take(&mut all[index]);
+            ordered
+                .push(SchemaProposal { compatibility: levels.get(&proposal.subject).cloned(), ..proposal });
+        }
+        Ok(ordered)
     }
 
     /// The nodes validate the settings, in the dry run of `apply`.
@@ -178,6 +250,46 @@ fn config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> {
     }
     validate_config(&config).map_err(|error| map.error(error))?;
     Ok(config)
+}
+
+/// Returns an entry of `schemas`, and the file that has its text.
+fn schema(entry: &Field<'_>) -> Result<(SchemaProposal, Option<String>), FileError> {
+    const FORMATS: [SchemaFormat; 3] = [SchemaFormat::Avro, SchemaFormat::Protobuf, SchemaFormat::Json];
+    let fields =
+        entry.fields(&["subject", "version", "compatibility", "format", "references", "schema", "file"])?;
+    let text = |key| fields.get(key).map(|field| field.text().map(str::to_owned)).transpose();
+    let version = |fields: &Fields<'_>| fields.get("version").map(|field| field.count(i32::MAX)).transpose();
+    let (schema, path) = (text("schema")?, text("file")?);
+    if schema.is_some() == path.is_some() {
+        return Err(entry.error("it needs exactly one of the keys schema and file"));
+    }
+    let format = match path.as_ref().and_then(|path| SchemaFormat::of_file(path.as_ref())) {
+        Some(format) if !fields.contains_key("format") => format,
+        _ => entry.required(&fields, "format")?.one_of(&FORMATS)?,
+    };
+    let mut references = Vec::new();
+    for reference in fields.get("references").map(Field::items).transpose()?.unwrap_or_default() {
+        let fields = reference.fields(&["name", "subject", "version"])?;
+        let text = |key| reference.required(&fields, key)?.text().map(str::to_owned);
+        references.push(SchemaReference {
+            name: text("name")?,
+            subject: text("subject")?,
+            version: version(&fields)?,
+        });
+    }
+    let level = fields.get("compatibility").map(|field| {
+        let unknown = |_| field.error(format!("invalid level; use one of {}", Level::VARIANTS.join(", ")));
+        field.text()?.replace('-', "_").parse::<Level>().map(|level| level.to_string()).map_err(unknown)
+    });
+    let proposal = SchemaProposal {
+        subject: entry.required(&fields, "subject")?.text()?.to_owned(),
+        version: version(&fields)?,
+        compatibility: level.transpose()?,
+        format,
+        schema: schema.unwrap_or_default(),
+        references,
+    };
+    Ok((proposal, path))
 }
 
 fn users(list: &Field<'_>) -> Result<BTreeSet<String>, FileError> {

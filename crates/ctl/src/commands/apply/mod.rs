@@ -1,4 +1,4 @@
-//! `export`, `diff` and `apply`: keep topics, users, ACLs, quotas and the settings of groups in a file.
+//! `export`, `diff` and `apply`: keep topics, schemas, users, ACLs, quotas and the settings of groups in a file.
 //!
 //! The core is pure: `syntax` and `file` read a file, `export` writes one, `plan` compares it with the cluster, and
 //! `render` shows the result. `cluster` and `execute` call the admin API.
@@ -13,13 +13,14 @@ mod file;
 mod passwords;
 mod plan;
 mod render;
+mod schemas;
 mod state;
 mod syntax;
 #[cfg(test)]
 mod tests;
 
 use std::io::{self, IsTerminal, Read};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::v1::MEMBERS;
@@ -38,6 +39,7 @@ use self::syntax::Format;
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::enforcement::PrepareArgs;
+use crate::support::schemas::read_file;
 use crate::support::{dependants, rule_warnings};
 
 /// The largest file, in bytes.
@@ -126,7 +128,7 @@ impl ExportArgs {
 pub(crate) async fn diff(call: &Call<'_>, source: &FileArgs) -> Result<Report, CommandError> {
     let file = source.read()?;
     let client = call.client()?;
-    let plan = source.plan(call, &file, &client).await?;
+    let plan = source.plan(call, &file, &client, false).await?;
     call.warn_if_stale(&client);
     warn_of_rules(call, &file);
     show(call, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
@@ -144,7 +146,7 @@ impl ApplyArgs {
             )));
         }
         let client = call.client()?;
-        let mut plan = source.plan(call, &file, &client).await?;
+        let mut plan = source.plan(call, &file, &client, true).await?;
         if client.was_stale() {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
             return Err(CommandError::Foreign { text, code: NoLeader, exit_code: 1 });
@@ -235,16 +237,29 @@ impl FileArgs {
                 )));
             }
         }
+        let directory = self.file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        file.load_schemas(|path| read_file(&directory.join(path))).map_err(|why| usage(&why))?;
         Ok(file)
     }
 
-    async fn plan(&self, call: &Call<'_>, file: &File, client: &AdminClient) -> Result<Plan, CommandError> {
+    async fn plan(
+        &self,
+        call: &Call<'_>,
+        file: &File,
+        client: &AdminClient,
+        is_applied: bool,
+    ) -> Result<Plan, CommandError> {
         let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
         plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
             .map_err(|why| usage(&why))?;
         let mut state = cluster::read(client, &file.state.sections()).await?;
         state.cluster_id = cluster_id;
         let mut plan = Plan::new(file, &state, self.prune);
+        if let (Some(wanted), Some(found)) = (&file.state.schemas, &state.schemas) {
+            let proposals = schemas::with_levels(wanted, found, self.prune);
+            let verdicts = cluster::check_schemas(client, &proposals, is_applied).await?;
+            plan.schemas(file, &proposals, &verdicts, found, self.prune);
+        }
         if client.is_bound() {
             plan.block_creations(file, &cluster::hidden_topics(client, plan.new_topics()).await?);
         }

@@ -8,8 +8,8 @@ use std::fmt::Display;
 
 use chronik_acl::{Binding, Permission};
 use chronik_admin_types::v1::{
-    ChangedValue, DependantList, DependantsRequest, Hazards, QuotaEntity, TopicAlteration, TopicAnswer,
-    quota_entity_text, streams_application_ids,
+    ChangedValue, DependantList, DependantsRequest, Hazards, INHERITED_SETTING, QuotaEntity, SchemaProposal,
+    SchemaStatus, SchemaVerdict, TopicAlteration, TopicAnswer, quota_entity_text, streams_application_ids,
 };
 use chronik_metadata::is_internal;
 use chronik_util::CommandLine;
@@ -17,9 +17,11 @@ use chronik_util::units::count;
 use serde::Serialize;
 
 use super::file::File;
+use super::schemas;
 use super::state::{State, Topic};
 use crate::support::effect;
 use crate::support::rule_warnings::normalized;
+use crate::support::schemas::violation;
 
 /// What to request of the cluster.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,6 +33,12 @@ pub(super) enum Step {
         config: BTreeMap<String, Option<String>>,
     },
     DeleteTopic(String),
+    /// `None` removes the subject's own level.
+    AlterSubject(String, Option<String>),
+    /// Its versions are those of the cluster.
+    RegisterSchema(SchemaProposal),
+    /// A soft deletion.
+    DeleteSubject(String),
     CreateUser(String),
     DeleteUser(String),
     CreateAcl(Binding),
@@ -45,6 +53,9 @@ pub(super) enum Step {
 pub(super) enum Phase {
     /// First, because a client with new rights could auto-create a topic with the defaults.
     CreateTopics,
+    SetSubjects,
+    /// Before the grants, so that the first producer finds its schema.
+    RegisterSchemas,
     SetQuotas,
     /// Before the grants, because a group's first fetch fixes its start offsets.
     SetGroups,
@@ -59,7 +70,15 @@ pub(super) enum Phase {
     DeleteDenials,
     DeleteQuotas,
     DeleteGroups,
+    DeleteSubjects,
     DeleteTopics,
+}
+
+impl Phase {
+    /// Whether its changes depend on each other, through references and versions.
+    pub fn is_sequential(self) -> bool {
+        matches!(self, Self::RegisterSchemas | Self::DeleteSubjects)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -83,7 +102,7 @@ pub(super) enum Status {
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Change {
     pub action: Action,
-    /// `topic`, `user`, `acl`, `quota` or `group`.
+    /// `topic`, `subject`, `schema`, `user`, `acl`, `quota` or `group`.
     pub object: &'static str,
     pub name: String,
     pub values: Vec<ChangedValue>,
@@ -108,6 +127,10 @@ impl Change {
         let (object, name) = match &step {
             Step::CreateTopic(name, _) | Step::AlterTopic { name, .. } | Step::DeleteTopic(name) => {
                 ("topic", name.clone())
+            }
+            Step::AlterSubject(name, _) | Step::DeleteSubject(name) => ("subject", name.clone()),
+            Step::RegisterSchema(it) => {
+                ("schema", format!("{} v{}", it.subject, it.version.unwrap_or_default()))
             }
             Step::CreateUser(name) | Step::DeleteUser(name) => ("user", name.clone()),
             Step::CreateAcl(acl) | Step::DeleteAcl(acl) => ("acl", acl.to_string()),
@@ -134,6 +157,9 @@ impl Change {
             Step::CreateTopic(..) => Phase::CreateTopics,
             Step::AlterTopic { .. } => Phase::AlterTopics,
             Step::DeleteTopic(_) => Phase::DeleteTopics,
+            Step::AlterSubject(..) => Phase::SetSubjects,
+            Step::RegisterSchema(_) => Phase::RegisterSchemas,
+            Step::DeleteSubject(_) => Phase::DeleteSubjects,
             Step::CreateUser(_) => Phase::CreateUsers,
             Step::DeleteUser(_) => Phase::DeleteUsers,
             Step::CreateAcl(acl) if acl.permission == Permission::Deny => Phase::CreateDenials,
@@ -246,6 +272,81 @@ impl Plan {
         plan
     }
 
+    /// Adds the changes of schemas. `wanted` are the file's schemas [with their levels](schemas::with_levels).
+    pub fn schemas(
+        &mut self,
+        file: &File,
+        wanted: &[SchemaProposal],
+        verdicts: &[SchemaVerdict],
+        found: &[SchemaProposal],
+        prune: bool,
+    ) {
+        let (own, mut numbers, mut listed) = (schemas::levels(found), BTreeMap::new(), BTreeSet::new());
+        for (index, (proposal, verdict)) in wanted.iter().zip(verdicts).enumerate() {
+            let subject = &proposal.subject;
+            let (old, new) = (own.get(subject).copied(), proposal.compatibility.as_ref());
+            if listed.insert(subject) && old != new {
+                let level = new.filter(|level| *level != INHERITED_SETTING);
+                let values = vec![value("compatibility", old, level)];
+                let change =
+                    Change::new(Action::Alter, Step::AlterSubject(subject.clone(), level.cloned()), values);
+                if new.is_some() { &mut self.changes } else { &mut self.unlisted }.push(change);
+            }
+            let mut step = SchemaProposal { version: verdict.version, ..proposal.clone() };
+            for it in &mut step.references {
+                it.version = numbers.get(&(it.subject.clone(), it.version)).copied().unwrap_or(it.version);
+            }
+            numbers.extend(proposal.version.map(|label| ((subject.clone(), Some(label)), verdict.version)));
+            let violations =
+                verdict.violations.iter().map(|it| format!("{} Remedy: {}.", violation(it), it.remedy));
+            let problem = match verdict.status {
+                SchemaStatus::Registered => continue,
+                SchemaStatus::Compatible => {
+                    let values = vec![value("format", None, Some(proposal.format))];
+                    self.changes.push(Change::new(Action::Create, Step::RegisterSchema(step), values));
+                    continue;
+                }
+                SchemaStatus::Incompatible => {
+                    format!(
+                        "the schema is incompatible ({}). {}",
+                        verdict.compatibility,
+                        violations.collect::<Vec<_>>().join(" ")
+                    )
+                }
+                SchemaStatus::Unknown if verdict.is_scan_incomplete => {
+                    format!(
+                        "{}; repeat the command to continue the scan",
+                        verdict.error.clone().unwrap_or_default()
+                    )
+                }
+                SchemaStatus::Rejected | SchemaStatus::Unknown => verdict.error.clone().unwrap_or_default(),
+            };
+            self.blockers.push(file.at_schema(index, format!("subject {subject}: {problem}")));
+        }
+        // A subject can be deleted only after those that refer to it, and one that stays keeps its references.
+        let mut kept: BTreeSet<_> =
+            wanted.iter().flat_map(|it| &it.references).map(|it| &it.subject).collect();
+        kept.extend(listed);
+        let order = schemas::order(found).unwrap_or_else(|_| (0..found.len()).collect());
+        let mut seen = BTreeSet::new();
+        let mut subjects = Vec::new();
+        for version in order.into_iter().rev().map(|index| &found[index]) {
+            if kept.contains(&version.subject) {
+                kept.extend(version.references.iter().map(|it| &it.subject));
+            }
+            subjects.push(&version.subject);
+        }
+        subjects.reverse();
+        subjects.retain(|subject| !kept.contains(subject) && seen.insert(*subject));
+        let deletions = subjects
+            .into_iter()
+            .rev()
+            .map(|it| Change::new(Action::Delete, Step::DeleteSubject(it.clone()), Vec::new()));
+        if prune { &mut self.changes } else { &mut self.unlisted }.extend(deletions);
+        self.changes.sort_by_key(Change::phase);
+        self.unlisted.sort_by_key(Change::phase);
+    }
+
     /// The topics that the plan creates.
     pub fn new_topics(&self) -> Vec<String> {
         let creations = self.changes.iter().filter(|change| change.phase() == Phase::CreateTopics);
@@ -279,8 +380,13 @@ impl Plan {
                 Step::DeleteUser(name) => request.delete_users.push(name),
                 Step::CreateAcl(acl) => request.create_acls.push(acl.into()),
                 Step::DeleteAcl(acl) => request.delete_acls.push(acl.into()),
-                Step::CreateTopic(..) | Step::CreateUser(_) | Step::AlterQuota(..) | Step::AlterGroup(..) => {
-                }
+                Step::CreateTopic(..)
+                | Step::CreateUser(_)
+                | Step::AlterQuota(..)
+                | Step::AlterGroup(..)
+                | Step::AlterSubject(..)
+                | Step::RegisterSchema(_)
+                | Step::DeleteSubject(_) => {}
             }
         }
         (request != DependantsRequest::default()).then_some(request)

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_acl::Binding;
-use chronik_admin_types::v1::QuotaEntity;
+use chronik_admin_types::v1::{QuotaEntity, SchemaProposal};
 use clap::ValueEnum;
 use strum::VariantArray;
 
@@ -23,6 +23,7 @@ pub(super) const ENTITY_KEYS: [(&str, &str, &str); 3] = [
 #[strum(serialize_all = "snake_case")]
 pub enum Section {
     Topics,
+    Schemas,
     Users,
     Acls,
     Quotas,
@@ -46,6 +47,8 @@ pub(super) type Settings = BTreeMap<String, String>;
 pub(super) struct State {
     pub cluster_id: Option<String>,
     pub topics: Option<BTreeMap<String, Topic>>,
+    /// The versions of a subject are in their order, and all have the subject's own level.
+    pub schemas: Option<Vec<SchemaProposal>>,
     pub users: Option<BTreeSet<String>>,
     pub acls: Option<BTreeSet<Binding>>,
     pub quotas: Option<BTreeMap<QuotaEntity, Limits>>,
@@ -66,6 +69,7 @@ impl State {
     pub fn sections(&self) -> Vec<Section> {
         let is_managed = |section: &Section| match section {
             Section::Topics => self.topics.is_some(),
+            Section::Schemas => self.schemas.is_some(),
             Section::Users => self.users.is_some(),
             Section::Acls => self.acls.is_some(),
             Section::Quotas => self.quotas.is_some(),
@@ -77,6 +81,7 @@ impl State {
     /// Stops managing all other sections.
     pub fn keep_only(&mut self, sections: &[Section]) {
         self.topics.take_if(|_| !sections.contains(&Section::Topics));
+        self.schemas.take_if(|_| !sections.contains(&Section::Schemas));
         self.users.take_if(|_| !sections.contains(&Section::Users));
         self.acls.take_if(|_| !sections.contains(&Section::Acls));
         self.quotas.take_if(|_| !sections.contains(&Section::Quotas));

@@ -7,21 +7,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_client::{Broker, Caller, Failure, Security, checked};
+use chronik_metadata::SCHEMAS;
 use chronik_util::HostPort;
 use futures::{StreamExt, stream};
 use kafka_protocol::error::ResponseError;
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_configs_response::DescribeConfigsResult;
 use kafka_protocol::messages::list_groups_response::ListedGroup;
-use kafka_protocol::messages::metadata_response::MetadataResponseTopic;
+use kafka_protocol::messages::metadata_response::{MetadataResponseBroker, MetadataResponseTopic};
 use kafka_protocol::messages::{
     ApiKey, DescribeAclsRequest, DescribeClientQuotasRequest, DescribeConfigsRequest, DescribeLogDirsRequest,
-    ListGroupsRequest, ListTransactionsRequest, MetadataRequest,
+    ListGroupsRequest, ListTransactionsRequest, MetadataRequest, MetadataResponse,
 };
 use kafka_protocol::protocol::StrBytes;
 
 use super::facts::{Fact, Facts, Group, Listener, Protocol, Settings, Topic};
 use super::listeners;
+use super::registry::{self, Registry};
 
 const CALLER: Caller = Caller {
     client_id: "chronikctl assess",
@@ -73,13 +75,12 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
         quotas: quotas(&mut first).await.map_err(String::from),
         listeners: Ok(Vec::new()),
         broker_settings: Vec::new(),
+        registry: schemas(&metadata, security).await,
     };
     facts.topics.sort_by(|a, b| a.name.cmp(&b.name));
     settings(&mut first, &mut facts).await?;
     let queries = metadata.brokers.iter().map(|broker| {
-        let port = u16::try_from(broker.port).unwrap_or_default();
-        let address = HostPort::new(broker.host.as_str(), port).to_string();
-        let topics = &facts.topics;
+        let (address, topics) = (address_of(broker), &facts.topics);
         async move {
             let reported = one_broker(&address, broker.node_id.0, topics, security).await;
             reported.map_err(|error| format!("broker {} at {address}: {error}", broker.node_id.0))
@@ -101,6 +102,23 @@ pub async fn collect(address: &str, security: &Security) -> Result<Facts, Failur
         names.dedup();
     }
     Ok(facts)
+}
+
+fn address_of(broker: &MetadataResponseBroker) -> String {
+    HostPort::new(broker.host.as_str(), u16::try_from(broker.port).unwrap_or_default()).to_string()
+}
+
+async fn schemas(metadata: &MetadataResponse, security: &Security) -> Option<Fact<Registry>> {
+    let topic = metadata.topics.iter().find(|topic| name(topic) == SCHEMAS)?;
+    let first = topic.partitions.iter().find(|partition| partition.partition_index == 0)?;
+    let Some(leader) = metadata.brokers.iter().find(|broker| broker.node_id == first.leader_id) else {
+        return Some(Err(format!("{SCHEMAS} has no leader")));
+    };
+    let read = async {
+        let mut leader = Broker::greet(&address_of(leader), security, CALLER).await?;
+        registry::read(&mut leader, topic.partitions.len()).await
+    };
+    Some(read.await.map_err(String::from))
 }
 
 fn name(topic: &MetadataResponseTopic) -> &str {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::registry::Registry;
 use super::request_log::LoggedRequests;
 
 /// Settings by name.
@@ -37,6 +38,8 @@ pub struct Facts {
     pub listeners: Fact<Vec<Listener>>,
     /// The settings of each broker that reported them. If one refused, `listeners` has the reason.
     pub broker_settings: Vec<Settings>,
+    /// `None` if there is no topic `_schemas`.
+    pub registry: Option<Fact<Registry>>,
 }
 
 /// A listener for clients.

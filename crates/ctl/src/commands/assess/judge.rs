@@ -61,6 +61,7 @@ pub fn assess(facts: &Facts) -> Assessment {
     findings.extend(unsupported_requests(facts));
     findings.extend(unsupported_logins(facts));
     findings.extend(security(facts));
+    findings.extend(facts.registry.iter().flatten().flat_map(super::registry::judge));
     findings.extend(two_replicas(facts));
     findings.extend(defaults(facts));
     findings.extend(broker_settings(facts));
@@ -191,6 +192,7 @@ fn unseen(facts: &Facts) -> Vec<Unseen> {
     add("transactional ids", facts.transactional_ids.as_ref().err());
     add("ACLs", facts.acls.as_ref().err());
     add("quotas", facts.quotas.as_ref().err());
+    add("schemas", facts.registry.as_ref().and_then(|registry| registry.as_ref().err()));
     add("listeners", facts.listeners.as_ref().err());
     add("broker settings", facts.listeners.as_ref().err());
     unseen

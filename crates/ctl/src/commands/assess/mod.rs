@@ -11,6 +11,7 @@ mod finding;
 mod judge;
 mod listeners;
 mod needs;
+mod registry;
 mod render;
 mod request_log;
 #[cfg(test)]
@@ -35,7 +36,8 @@ use crate::support::kafka::security::{PASSWORD, SecurityArgs};
 const NOT_AS_IT_IS: u8 = 10;
 
 const HELP: &str = "\
-This command is read-only. The user needs Describe permission on all resources; others are not assessed.
+This command is read-only. The user needs Describe permission on all resources, and Read on the topic
+_schemas; others are not assessed.
 
 Examples:
   chronikctl assess --bootstrap old-kafka:9092

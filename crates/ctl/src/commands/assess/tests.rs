@@ -31,6 +31,7 @@ fn plain() -> Facts {
         quotas: Ok(0),
         listeners: Ok(listeners(&[("listeners", "PLAINTEXT://:1")])),
         broker_settings: vec![],
+        registry: None,
     }
 }
 

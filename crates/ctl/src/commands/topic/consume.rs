@@ -33,6 +33,6 @@ pub struct ConsumeArgs {
 
 impl ConsumeArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        Scan::new(call, &self.topic, &self.range, &self.print, None)?.run(None).await
+        Scan::new(call, &self.topic, &self.range, &self.print, None).await?.run(None).await
     }
 }

@@ -16,7 +16,7 @@ use anyhow::{Result, anyhow};
 use chronik_admin_types::v1::{
     ALTER_TOPIC, AlterTopicRequest, CREATE_TOPIC, CreateTopicRequest, DELETE_TOPIC, DESCRIBE_TOPIC,
     DeleteTopicRequest, DependantList, DependantsRequest, TOPIC_CLIENTS, TOPIC_USAGE, TopicAlteration,
-    TopicAnswer, TopicDetail,
+    TopicAnswer, TopicDetail, TopicSchemas,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, Report};
@@ -38,6 +38,8 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::topic_setting;
 use crate::support::pattern::MatchArgs;
 use crate::support::preview::{self, Preview};
+use crate::support::schemas;
+use crate::support::table::wrapped;
 use crate::support::table::{facts, render, text, whole};
 use crate::support::usage::{LastUses, READ, WRITE};
 use crate::support::{completion, dependants, effect, undo};
@@ -225,17 +227,43 @@ impl TopicCommand {
     }
 }
 
+/// A topic's description, with the schemas in its records if it has a subject.
+#[derive(serde::Serialize)]
+struct WithSchemas<'a, T> {
+    #[serde(flatten)]
+    topic: T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schemas: Option<&'a TopicSchemas>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schemas_error: Option<&'a String>,
+}
+
 impl TopicArgs {
     async fn describe(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
         let topic = client.fetch(&DESCRIBE_TOPIC, [&self.topic], &[]).await?;
         call.warn_if_stale(&client);
-        let (traffic, uses) = tokio::join!(
+        let (traffic, uses, schemas) = tokio::join!(
             Excerpt::fetch(&client, call, vec![("topic", self.topic.clone())]),
-            LastUses::fetch(&client, &TOPIC_USAGE, Some(&self.topic))
+            LastUses::fetch(&client, &TOPIC_USAGE, Some(&self.topic)),
+            client.topic_schemas(&self.topic)
         );
-        let table = |width| describe(&topic, &uses, width) + &traffic.render(width);
-        call.report("Topic", &uses.attach(&self.topic, &topic), table, || vec![self.topic.clone()])
+        let table = |width| {
+            let schemas = schemas.as_ref().map_or_default(|schemas| match schemas {
+                Ok(report) => format!("\nSchemas in the retained records:\n{}", schemas::uses(report, width)),
+                Err(cause) => format!(
+                    "\n{}",
+                    wrapped(&format!("The schemas in the records are unknown: {cause}."), width)
+                ),
+            });
+            describe(&topic, &uses, width) + &schemas + &traffic.render(width)
+        };
+        let body = WithSchemas {
+            topic: uses.attach(&self.topic, &topic),
+            schemas: schemas.as_ref().and_then(|it| it.as_ref().ok()),
+            schemas_error: schemas.as_ref().and_then(|it| it.as_ref().err()),
+        };
+        call.report("Topic", &body, table, || vec![self.topic.clone()])
     }
 
     async fn clients(self, call: &Call<'_>) -> Result<Report, CommandError> {

@@ -97,7 +97,7 @@ impl SearchArgs {
                 .collect()
         };
         let likely = key.is_some().then_some::<Likely<'_>>(&candidates);
-        Scan::new(call, &self.topic, &self.range, &self.print, Some((filter, query)))?.run(likely).await
+        Scan::new(call, &self.topic, &self.range, &self.print, Some((filter, query))).await?.run(likely).await
     }
 }
 

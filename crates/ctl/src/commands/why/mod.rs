@@ -2,6 +2,7 @@
 
 mod client;
 mod load;
+mod schemas;
 
 use std::time::Duration;
 
@@ -18,6 +19,7 @@ use clap::Args;
 use serde::Serialize;
 
 use self::load::PartitionLoad;
+use self::schemas::Stops;
 use crate::support::call::{Call, help_end};
 use crate::support::period::PeriodArgs;
 use crate::support::share_group::{next_steps, total};
@@ -40,6 +42,8 @@ struct Explanation {
     consumers: Option<ConnectionList>,
     #[serde(skip_serializing_if = "Option::is_none")]
     load: Option<PartitionLoad>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    schemas: Option<Stops>,
 }
 
 /// The arguments of `why`.
@@ -86,9 +90,14 @@ impl WhyArgs {
             _ if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
             _ => None,
         };
-        let consumers = match &group {
-            Some(group) => busiest_consumers(&client, &group.summary.group).await,
-            None => None,
+        let (consumers, schemas) = match &group {
+            Some(group) => {
+                tokio::join!(
+                    busiest_consumers(&client, &group.summary.group),
+                    Stops::fetch(&client, group, now_ms())
+                )
+            }
+            None => (None, None),
         };
         let partition = match &named {
             Object::Partition(topic, index) => Some((topic.as_str(), *index)),
@@ -98,15 +107,16 @@ impl WhyArgs {
             Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
             None => None,
         };
-        let explanation = Explanation { timeline, group, consumers, load };
-        let Explanation { timeline, group, consumers, load } = &explanation;
+        let explanation = Explanation { timeline, group, consumers, load, schemas };
+        let Explanation { timeline, group, consumers, load, schemas } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map_or_default(|it| render_consumers(it, width));
             let command = |words: &str| call.command(words);
             let state = group.as_ref().map(|group| {
                 let advice = vitals::advice(&group.diagnoses, &group.observations, &command, width);
-                render_group(group, now_ms(), width) + &advice + &reported + "\n"
+                let stops = schemas.as_ref().map_or_default(|stops| stops.render(call, width));
+                render_group(group, now_ms(), width) + &stops + &advice + &reported + "\n"
             });
             let history = match (&*timeline.moments, group) {
                 ([], Some(group)) => {

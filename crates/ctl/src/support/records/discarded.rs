@@ -30,7 +30,7 @@ pub(crate) async fn print_discarded(
         }
         let printer = Printer::new(print, call.common.output, topic, std::io::stdout().is_terminal())?;
         let decoder = if printer.decodes() && !print.no_decode {
-            call.decoder(&print.registry, &print.proto)?
+            call.decoder(&print.registry, &print.proto).await?
         } else {
             None
         };

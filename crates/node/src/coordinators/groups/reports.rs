@@ -185,11 +185,7 @@ impl ConsumerGroups {
     }
 
     /// The coordinator's report of a group that must exist.
-    pub(super) async fn group_report(
-        &self,
-        group: &str,
-        caller: &Caller,
-    ) -> Result<GroupReport, ServiceError> {
+    pub async fn group_report(&self, group: &str, caller: &Caller) -> Result<GroupReport, ServiceError> {
         self.whole_group_report(group, caller).await.map(|report| visible::for_caller(report, caller))
     }
 

@@ -14,6 +14,8 @@ use std::ops::RangeInclusive;
 use chronik_admin_types::ErrorCode;
 use chronik_admin_types::v1::{KeyInfo, KeyView, NewKeyRequest, Right, Role};
 use chronik_config::{ApiKey, check_bindable};
+use chronik_kafka::KeyRights;
+use chronik_kafka::backend::KeyLogin;
 use chronik_metadata::{AccessKey, AdminKey, Command, FIRST_KEY, MetadataImage};
 use chronik_util::now_ms;
 use sha2::{Digest, Sha256};
@@ -74,6 +76,15 @@ impl Access {
     /// The cluster's first key, as this node knows it.
     pub fn first_key(&self) -> FirstKey {
         FirstKey::new(self.context.config.admin_api_key.as_ref(), self.context.metadata.image().admin_key())
+    }
+
+    /// Returns the limits of a key that a Kafka client or a client of the schema registry logs in with.
+    pub fn key_login(&self, id: &str, secret: &str) -> Option<KeyLogin> {
+        let image = self.context.metadata.image();
+        // A bound key would be another principal there, to which other ACLs apply.
+        let key =
+            proven_key(&image, id, secret).filter(|key| !has_expired(key) && key.principal.is_none())?;
+        Some(KeyLogin { rights: KeyRights::new(key.role, &key.allow), expires_at_ms: key.expires_at_ms })
     }
 
     /// Whether the key of this id exists and has not expired. The first key does not count.

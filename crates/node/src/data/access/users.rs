@@ -15,7 +15,8 @@ use crate::base::errors::{ServiceError, conflict, invalid};
 use chronik_cluster::ProposalError;
 use chronik_metadata::{Command, HidingKey, MetadataImage};
 use chronik_sasl::{
-    CredentialError, Credentials, MIN_ITERATIONS, ScramCredential, ScramMechanism, UserChange, random_text,
+    CredentialError, Credentials, MIN_ITERATIONS, ScramCredential, ScramMechanism, UnknownUsers, UserChange,
+    random_text,
 };
 
 /// How long a change may wait for the metadata's leader, and then for this node to know it.
@@ -31,6 +32,12 @@ impl Access {
         let is_known = |image: &MetadataImage| changes.iter().all(|change| change.is_made(image.users()));
         self.context.wait_until_applied(TIMEOUT, is_known).await;
         Ok(())
+    }
+
+    /// The credentials with which the logins of unknown users fail.
+    pub fn unknown_users(&self) -> UnknownUsers {
+        // The hiding key is created with the first user. Before that there is nothing to hide.
+        UnknownUsers::new(self.context.metadata.image().hiding_key().map_or(&[0; 32], HidingKey::reveal))
     }
 
     /// All users by name.

@@ -21,6 +21,7 @@ use uuid::Uuid;
 use super::{RecordAccess, has_extended_access, partition_unavailable, same_topic, topic_id};
 use crate::base::caller::Caller;
 use crate::base::errors::{ErrorKind, ServiceError, conflict, invalid, partition_named, unavailable};
+use crate::data::topics::internal::check_registry;
 use chronik_kafka::backend::Failure;
 use chronik_log::{BatchBuilder, Codec, Compression, Limits, ProducerEpoch, Rules, prepare};
 use chronik_metadata::{MetadataImage, Partition, Topic, incoming, max_message_bytes};
@@ -201,6 +202,7 @@ impl RecordAccess {
             let message = format!("{name} is an internal topic: only the brokers write to it");
             return Err(conflict(InternalTopic, message, "choose another topic"));
         }
+        check_registry(image, name, "written by clients")?;
         let topic = same_topic(image, name, id, caller)?;
         if self.context.is_fenced() {
             let message = format!("topic '{name}' is read-only because this cluster's standby was promoted");

@@ -12,6 +12,7 @@ use uuid::Uuid;
 
 use super::Records;
 use crate::base::errors::{call_failure, from_code};
+use crate::data::topics::internal::check_registry;
 use chronik_cluster::calls::{LeaderCall, Method, PeerError, Timeouts, json_call};
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::Failure;
@@ -71,6 +72,8 @@ impl Records {
             let what = format!("{} is an internal topic: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::InvalidTopicException, what));
         }
+        check_registry(image, &topic.name, "trimmed")
+            .map_err(|error| Failure::new(ResponseError::InvalidTopicException, error.to_string()))?;
         if !deletes_records(topic, &self.context.topic_defaults()) {
             let what = format!("{} is compacted: its records cannot be deleted", topic.name);
             return Err(Failure::new(ResponseError::PolicyViolation, what));

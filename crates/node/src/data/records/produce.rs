@@ -18,6 +18,7 @@ use super::submission::{Submission, Submitted};
 use super::{Pipeline, Records};
 use crate::base::errors::{call_failure, from_code};
 use crate::data::group_config::dead_letter_topic::accepts_letters;
+use crate::data::topics::internal::check_registry;
 use crate::data::transaction_registrar::Writer;
 use chronik_cluster::calls::PeerError;
 use chronik_cluster::now_ms;
@@ -259,6 +260,8 @@ impl Records {
         let found = image.partition_of_group(group).and_then(|p| image.topic_by_id(&p.topic));
         let topic =
             found.ok_or_else(|| failed(ResponseError::UnknownTopicOrPartition, "the topic was deleted"))?;
+        check_registry(&image, &topic.name, "written by clients")
+            .map_err(|error| failed(ResponseError::InvalidTopicException, error.to_string()))?;
         if !topic.internal && self.context.is_fenced() {
             let what = "this cluster is fenced, because its standby was promoted: write to that cluster";
             return Err(failed(ResponseError::PolicyViolation, what));

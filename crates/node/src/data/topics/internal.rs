@@ -1,4 +1,4 @@
-//! Operations that are forbidden on internal topics, through any API.
+//! Operations that are forbidden on internal topics, and on that of the schema registry, through any API.
 //!
 //! Kafka leaves some of this to access rights: there, a user who may alter the cluster can ruin its consumer groups.
 
@@ -30,6 +30,17 @@ const SHARE_STATE_SETTINGS: [(&str, &str); 5] = [
     ("max.message.bytes", "8388608"),
 ];
 
+/// The settings on which the registry's schemas depend. Without compaction, retention would delete them.
+const REGISTRY_SETTINGS: [&str; 2] = ["cleanup.policy", "delete.retention.ms"];
+
+/// Rejects an operation on the topic of an enabled schema registry. `operation` completes "it cannot be".
+pub fn check_registry(image: &MetadataImage, name: &str, operation: &str) -> Result<(), MetadataError> {
+    if !image.is_registry_topic(name) {
+        return Ok(());
+    }
+    Err(MetadataError::RegistryTopic { operation: operation.to_owned() })
+}
+
 /// Gives a topic the settings that its name prescribes, if any, and then returns its prescribed id.
 pub(crate) fn prescribe(new: &mut NewTopic) -> Option<Uuid> {
     (new.name == SHARE_GROUP_STATE).then(|| {
@@ -58,7 +69,8 @@ pub(crate) fn check_creation(new: &NewTopic, usual: i32) -> Result<(), MetadataE
 }
 
 /// Rejects the deletion of an internal topic: all groups would lose their offsets at once.
-pub fn check_deletion(topic: &Topic) -> Result<(), MetadataError> {
+pub fn check_deletion(image: &MetadataImage, topic: &Topic) -> Result<(), MetadataError> {
+    check_registry(image, &topic.name, "deleted")?;
     if !topic.internal {
         return Ok(());
     }
@@ -73,9 +85,11 @@ pub(crate) fn check_growth(image: &MetadataImage, command: &Command) -> Result<(
     else {
         return Ok(());
     };
-    let Some(topic) = image.topic_by_id(topic).filter(|topic| topic.internal) else { return Ok(()) };
-    if usize::try_from(*total) == Ok(topic.partitions.len()) {
-        return Ok(());
+    let grown =
+        image.topic_by_id(topic).filter(|topic| usize::try_from(*total) != Ok(topic.partitions.len()));
+    let Some(topic) = grown else { return Ok(()) };
+    if !topic.internal {
+        return check_registry(image, &topic.name, "given more partitions");
     }
     let reason = format!("{} is an internal topic: its number of partitions cannot be changed", topic.name);
     Err(MetadataError::InternalTopic { reason })
@@ -87,6 +101,17 @@ pub(crate) fn check_settings(image: &MetadataImage, command: &Command) -> Result
     else {
         return Ok(());
     };
+    if let Some(topic) = image.topic_by_id(topic) {
+        // Turning compaction on repairs a topic that another registry has left.
+        let is_harmful = |name: &&str| {
+            changes.get(*name).is_some_and(|new| {
+                new.as_ref() != topic.config.get(*name) && new.as_deref() != Some("compact")
+            })
+        };
+        if let Some(name) = REGISTRY_SETTINGS.into_iter().find(is_harmful) {
+            check_registry(image, &topic.name, &format!("given another {name}"))?;
+        }
+    }
     if *topic == SHARE_GROUP_STATE_ID
         && let Some((name, _)) = SHARE_STATE_SETTINGS.iter().find(|(name, _)| changes.contains_key(*name))
     {
@@ -156,7 +181,7 @@ mod tests {
     fn internal_topics_are_neither_deleted_nor_grown() {
         for (name, expected) in [("orders", None), (CONSUMER_OFFSETS, Some(ErrorCode::InternalTopic))] {
             let (image, topic) = image(name);
-            assert_eq!(error_code(check_deletion(&topic)), expected);
+            assert_eq!(error_code(check_deletion(&image, &topic)), expected);
             let unavailable = BTreeSet::new();
             let grow = |total| Command::CreatePartitions {
                 topic: topic.id,

@@ -34,9 +34,11 @@ use chronik_history::Consequences;
 use chronik_kafka::LogRateLimiter;
 use chronik_metadata::{
     Assignment, BrokerId, Command, ConfigError, MAX_PARTITIONS_PER_TOPIC, MetadataError, MetadataImage,
-    Outcome, REMOTE_STORAGE_ENABLE, Topic, check_compaction_lags, is_internal, tidy,
+    Outcome, REMOTE_STORAGE_ENABLE, SCHEMAS, Topic, check_compaction_lags, is_internal, tidy,
 };
-use internal::{check_creation, check_deletion, check_growth, check_settings, usual_partitions};
+use internal::{
+    check_creation, check_deletion, check_growth, check_registry, check_settings, usual_partitions,
+};
 pub use view::reassignment;
 
 /// The size from which a command about a topic is checked before it is proposed, in bytes.
@@ -132,7 +134,37 @@ impl Topics {
         self.create_with_id(|| (self.context.new_id)(), new, validate_only, timeout).await
     }
 
+    /// Creates the topic of the schema registry, with as many of the default replicas as there are nodes.
+    pub async fn create_for_registry(&self) -> Result<Topic, ProposalError> {
+        let nodes = self.context.metadata.image().brokers().values().filter(|it| !it.draining).count();
+        let factor = self.context.live_config.get().replication_factor;
+        let new = NewTopic {
+            name: SCHEMAS.to_owned(),
+            partitions: Some(1),
+            replication_factor: Some(factor.min(i16::try_from(nodes).unwrap_or(factor))),
+            config: [("cleanup.policy".to_owned(), "compact".to_owned())].into(),
+            ..NewTopic::default()
+        };
+        self.create_unreserved(|| (self.context.new_id)(), new, false, METADATA_TIMEOUT).await
+    }
+
     async fn create_with_id(
+        &self,
+        id: impl FnOnce() -> Uuid,
+        new: NewTopic,
+        validate_only: bool,
+        timeout: Duration,
+    ) -> Result<Topic, ProposalError> {
+        let image = self.context.metadata.image();
+        // Tools that create their topics at every start expect to be told that it exists.
+        if image.topic(&new.name).is_none() {
+            check_registry(&image, &new.name, "created by clients")?;
+        }
+        drop(image);
+        self.create_unreserved(id, new, validate_only, timeout).await
+    }
+
+    async fn create_unreserved(
         &self,
         id: impl FnOnce() -> Uuid,
         mut new: NewTopic,
@@ -248,7 +280,7 @@ impl Topics {
         for_good: bool,
         timeout: Duration,
     ) -> Result<(), ProposalError> {
-        check_deletion(topic)?;
+        check_deletion(&self.context.metadata.image(), topic)?;
         let (id, now_ms) = (topic.id, now_ms());
         let is_kept = !for_good && self.context.config.upkeep.undelete_within.is_some();
         let command =
@@ -266,6 +298,10 @@ impl Topics {
         validate_only: bool,
         timeout: Duration,
     ) -> Result<Topic, ProposalError> {
+        let image = self.context.metadata.image();
+        if image.deleted_topics().get(&id).is_some_and(|deleted| deleted.topic.name != name) {
+            check_registry(&image, &name, "replaced by another topic")?;
+        }
         let command = Command::UndeleteTopic { id, name };
         let Outcome::TopicUndeleted(topic) = self.carry_out(command, validate_only, timeout).await? else {
             return Err(another_outcome());

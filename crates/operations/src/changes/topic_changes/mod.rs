@@ -176,7 +176,7 @@ impl TopicChanges {
             }
             error
         })?;
-        check_deletion(found)?;
+        check_deletion(&image, found)?;
         let partitions = found.partitions.len() as u64;
         let mut changes = Vec::new();
         let (effect, extent) = if dry_run {

@@ -28,6 +28,7 @@ use chronik_node::base::caller::Caller;
 use chronik_node::base::context::Context;
 use chronik_node::base::errors::{ServiceError, TIMEOUT, conflict, topic_replaced};
 use chronik_node::coordinators::groups::ConsumerGroups;
+use chronik_registry_service::Registry;
 
 /// The service that undoes changes.
 pub struct Undo {
@@ -35,6 +36,7 @@ pub struct Undo {
     pub(crate) topic_changes: Arc<TopicChanges>,
     pub(crate) consumer_groups: Arc<ConsumerGroups>,
     pub(crate) dependants: Arc<Dependants>,
+    pub(crate) registry: Arc<Registry>,
 }
 
 impl Undo {
@@ -60,6 +62,9 @@ impl Undo {
                 let response =
                     self.consumer_groups.revert_offsets(revision, dry_run, caller, consequences).await?;
                 Ok(report::build(response, Vec::new(), dry_run))
+            }
+            ExactChange::Schemas(revision) => {
+                self.registry.undo(revision, dry_run, caller, consequences).await
             }
             ExactChange::TooLarge | ExactChange::Unknown => {
                 Err(conflict(NoEarlierValues, "the earlier values are unknown", "set the values directly"))

@@ -26,7 +26,8 @@ impl Topic {
         let mock = Mock::serving(response);
         let choice = |name: &str| MessageChoice { topic: None, field: Field::Value, name: name.into() };
         let files = message.map(|name| ProtoFiles { messages: vec![choice(name)], ..ProtoFiles::default() });
-        let encoder = Encoder::new(Some(mock.config.clone()), files, "t", Default::default()).await.unwrap();
+        let encoder =
+            Encoder::new(Some(mock.config.clone().into()), files, "t", Default::default()).await.unwrap();
         Self { mock, encoder }
     }
 
@@ -77,7 +78,7 @@ async fn encode(
 }
 
 async fn with_choice(mock: &Mock, choice: SchemaChoice) -> Result<Encoder, SetupError> {
-    Encoder::new(Some(mock.config.clone()), None, "t", [SchemaChoice::default(), choice]).await
+    Encoder::new(Some(mock.config.clone().into()), None, "t", [SchemaChoice::default(), choice]).await
 }
 
 const NO_SUBJECT: &str = r#"{"error_code": 40401}"#;

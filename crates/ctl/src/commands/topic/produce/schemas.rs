@@ -73,7 +73,7 @@ impl SchemaArgs {
             },
             SchemaChoice { subject: self.subject.clone(), version: self.schema_version, id: self.schema_id },
         ];
-        let (registry, files) = (call.registry(&self.registry)?, self.proto.given());
+        let (registry, files) = (call.registry(&self.registry).await?, self.proto.given());
         if registry.is_none() && files.is_none() && choices == <[SchemaChoice; 2]>::default() {
             return Ok(None);
         }

@@ -84,7 +84,7 @@ pub(crate) struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    pub(crate) fn new(
+    pub(crate) async fn new(
         call: &'a Call<'_>,
         topic: &str,
         range: &'a RangeArgs,
@@ -96,7 +96,8 @@ impl<'a> Scan<'a> {
         let (filter, query) = search.unzip();
         let query = query.unwrap_or_default();
         let decodes = !print.no_decode && (printer.decodes() || !query.is_empty());
-        let decoder = if decodes { call.decoder(&print.registry, &print.proto)?.map(Arc::new) } else { None };
+        let decoder =
+            if decodes { call.decoder(&print.registry, &print.proto).await?.map(Arc::new) } else { None };
         let fields = FieldSearch::new(query, decoder.clone());
         let decoder = decoder.filter(|_| printer.decodes());
         Ok(Self {
