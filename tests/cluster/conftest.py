@@ -9,8 +9,8 @@ import pytest
 from server import ports_in_use
 from waiting import until
 
-# The Kafka, WAL, Raft and admin ports of nodes 1 to 5 in the guide. Those of node 1 are the defaults.
-DEFAULT_PORTS = [base + node for base in (9091, 9290, 5000, 10000) for node in range(1, 6)]
+# The Kafka, WAL, Raft and admin ports of nodes 1 to 5 in the guide, and the schema registry's. Those of node 1 are the defaults.
+DEFAULT_PORTS = [*(base + node for base in (9091, 9290, 5000, 10000) for node in range(1, 6)), 8081]
 
 counter = itertools.count(1)
 

@@ -41,6 +41,7 @@ FIRST_APPLICATION = "applications/first-application.md"
 BEGINS_AT = {
     QUICK_START: "Configure",
     "setup/standalone.md": "Configure",
+    "data/schema-registry.md": "Configure",
     "diagnosis/disasters.md": "Use",
     "diagnosis/snapshots.md": "Use",
     "nodes/moving-data.md": "Use",
@@ -64,7 +65,7 @@ NOT_RUN = {
     ("diagnosis/client-metrics.md", "sh"): "it needs running clients; test_client_metrics.py has the tool and the clients",
     ("applications/share-groups.md", "sh"): "they need running share consumers; test_share_operations.py has them",
     ("setup/single-sign-on.md", "sh"): "they need a provider; test_single_sign_on.py starts one",
-    ("data/schemas.md", "sh"): "they need a schema registry; test_schemas.py starts one",
+    ("data/schemas.md", "sh"): "they need an outside schema registry; test_schemas.py starts one",
 }
 # The help of every command, with its examples.
 GENERATED = "reference/chronikctl.md"

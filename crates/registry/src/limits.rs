@@ -1,4 +1,4 @@
-//! The limits of one request and one subject. The caller of [`State::plan`](crate::State::plan) limits the total.
+//! The limits of one request and one subject. The creator of a [`Draft`](crate::Draft) limits the total.
 
 /// The bytes of a request's body. Escaping can make a schema much longer.
 pub const BODY_BYTES: usize = 4 << 20;
