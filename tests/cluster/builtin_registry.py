@@ -24,7 +24,7 @@ class RegistryNode(Node):
         super().write_config(peers)
 
     @property
-    def registry(self) -> "RegistryClient":
+    def registry(self) -> RegistryClient:
         return RegistryClient(f"http://{self.at('schema_registry')}")
 
 
@@ -70,4 +70,8 @@ class RegistryClient:
 def avro_record(name: str, *fields: str, optional: tuple[str, ...] = ()) -> dict[str, Any]:
     """Returns an Avro record of strings. The `optional` fields have a default."""
     required = [{"name": field, "type": "string"} for field in fields]
-    return {"type": "record", "name": name, "fields": required + [{"name": it, "type": "string", "default": ""} for it in optional]}
+    return {
+        "type": "record",
+        "name": name,
+        "fields": required + [{"name": it, "type": "string", "default": ""} for it in optional],
+    }

@@ -7,6 +7,7 @@ import dataclasses
 import itertools
 import json
 import re
+import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,6 +15,7 @@ import cluster as clusters
 import pytest
 import queues
 import security
+from builtin_registry import RegistryNode, avro_record
 from confluent_kafka import AcknowledgeType, Consumer, Producer
 from teams import SECONDS, Caller, acl
 from terminal import Terminal
@@ -28,6 +30,7 @@ SETTINGS = clusters.UNHURRIED | {
 }
 DEAD_LETTERS = "errors.deadletterqueue.topic.name"
 DRY = {"dry_run": True}
+SCHEMA = {"format": "avro", "schema": json.dumps(avro_record("Order", optional=("id",)))}
 
 
 @dataclasses.dataclass
@@ -38,7 +41,9 @@ class Teams:
     undo_ids: dict[str, str]
 
 
-class RackNode(security.LoginNode):
+class RackNode(RegistryNode, security.LoginNode):
+    services = (*security.LoginNode.services, "schema_registry")
+
     def __init__(self, node_id, directory):
         super().__init__(node_id, directory)
         self.settings["broker"] = {"rack": f"rack{node_id}", "client_racks": "127.0.0.0/8=rack3"}
@@ -78,6 +83,10 @@ def teams():
         root = {"bootstrap.servers": nodes.bootstrap, "client.id": f"{MARKER}-root"}
         for team, client in clients.items():
             queues.produce(client, f"{team}.orders", [f"{team} record {n}" for n in range(3)])
+        # The teams share one id. Team A's records also get one that only team B has.
+        for topic in [*both, "bq7.invoices"]:
+            schema_id = admin.must("POST", "schemas/register", SCHEMA | {"subject": f"{topic}-value"})["id"]
+        private = admin.must("POST", "schemas/register", {"subject": "bq7.app-value", "format": "avro", "schema": '"long"'})["id"]
         reset = {"topics": both, "to": "earliest"}
         for group in ["aq7.app", "bq7.app", "bq7.invoices"]:
             until(lambda group=group: admin.send("POST", f"groups/{group}/reset-offsets", reset).status == 200, group)
@@ -90,6 +99,8 @@ def teams():
         for group in ["aq7.jobs", "aq7.retries"]:
             with queues.member(root, group, both) as member:
                 queues.work(member, 6, AcknowledgeType.REJECT)
+        for topic in both:
+            queues.produce(root, topic, [struct.pack(">bib", 0, number, 0) for number in (schema_id, private)])
         admin.must("PATCH", "quotas", {"entity": {"user": MARKER}, "limits": {"producer_byte_rate": 1e9}})
         admin.bound(B)
         transactions = [open_transaction(root, "aq7.tx", both), open_transaction(clients["bq7"], "bq7.tx", both)]
@@ -168,6 +179,7 @@ REQUESTS = {
         ("groups/aq7.app/reset-offsets", RESET | {"topics": ["$.@"]}),
     ],
     "POST groups/{group}/resume": [("groups/$.@/resume", {}), ("groups/aq7.live/resume", {"topics": ["$.@"]})],
+    "GET groups/{group}/schema-stops": ["groups/$.@/schema-stops"],
     "POST groups/{group}/skip": [("groups/$.@/skip", {}), ("groups/aq7.app/skip", {"topic": "$.@", "partition": 0})],
     "GET health": [""],
     "GET journal": ["", "journal?object=q7"],
@@ -179,6 +191,16 @@ REQUESTS = {
     "GET partitions/{topic}/{partition}": ["partitions/$.@/0"],
     "GET raft": ["", "raft?topic=$.@"],
     "GET raft/{name}": ["raft/$.@-0"],
+    "GET schemas": ["", "schemas?deleted=true", "schemas?subject=$.@-value"],
+    "POST schemas/alter": [("schemas/alter", {"subject": "$.@-value", "compatibility": "NONE"})],
+    "POST schemas/check": [("schemas/check", {"schemas": [SCHEMA | {"subject": "$.@-value"}]})],
+    "POST schemas/delete": [
+        ("schemas/delete", {"subject": "$.@-value"}),
+        ("schemas/delete", {"subject": "$.@-value", "permanent": True}),
+    ],
+    "POST schemas/register": [("schemas/register", SCHEMA | {"subject": "$.@-value"})],
+    "GET schemas/status": [""],
+    "GET schemas/subjects": ["", "schemas/subjects?prefix=b"],
     "GET topic-configs": [""],
     "GET topics": ["topics?internal=true"],
     "POST topics": [("topics", {"topic": "$.@"})],
@@ -199,6 +221,7 @@ REQUESTS = {
     "POST topics/{topic}/records/producer": [("topics/$.@/records/producer", {})],
     "POST topics/{topic}/records/read": [("topics/$.@/records/read", {"partition": 0, "offset": 0})],
     "POST topics/{topic}/records/write": [("topics/$.@/records/write", {"partition": 0, "records": [{"value": "new"}]})],
+    "GET topics/{topic}/schemas": ["topics/$.@/schemas", "topics/dlq.$/schemas?scan=always"],
     "POST topics/{topic}/trim": [("topics/$.@/trim", {"before_offset": 2})],
     "POST topics/{topic}/undelete": [
         ("topics/$.@/undelete", {}),
@@ -254,7 +277,7 @@ def state_of_b(admin):
 def send(caller, method, request, team, name):
     """Team A's changes are dry runs, so that every request meets the same state. Those aimed at team B are real."""
     path, body = request
-    if body is not None and team == "aq7" and "/records/" not in path and path != "dependants":
+    if body is not None and team == "aq7" and "/records/" not in path and path not in ("dependants", "schemas/check"):
         body = body | DRY
     path, body = json.loads(json.dumps([path, body]).replace("$", team).replace("@", name))
     return caller.send(method, path, body)
@@ -421,7 +444,8 @@ COMMANDS = """
     group describe aq7.app, group describe aq7.jobs, group describe aq7.live, group discarded aq7.jobs,
     group reset-offsets aq7.app --to-latest --dry-run, transaction list, transaction abort aq7.tx --dry-run, client list,
     why aq7.orders, why aq7.orders-0, why group aq7.app, why client aq7-app --since 30m, why node 1, events, top --once,
-    top --view groups, top --view clients, top --view partitions, doctor, traffic
+    top --view groups, top --view clients, top --view partitions, doctor, traffic, schema list, schema list aq7.orders-value,
+    schema show aq7.orders-value, schema usage aq7.orders, schema delete aq7.orders-value --dry-run
 """
 
 

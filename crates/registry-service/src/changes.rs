@@ -35,7 +35,7 @@ pub struct Changed<T> {
     pub result: T,
     /// Its effect on the subject.
     pub revision: Revision,
-    /// Whether it makes ids unreadable.
+    /// Whether it removes versions, and so can make records unreadable.
     pub removes_ids: bool,
     /// Further consequences.
     pub warnings: Vec<String>,
@@ -96,7 +96,7 @@ impl Registry {
             self.check_writable()?;
             if changed.removes_ids && !options.force {
                 changed.warnings =
-                    self.check_unused(&snapshot.state, draft.removed_ids().collect(), rights).await?;
+                    self.check_unused(&snapshot.state, draft.state(), &changed.revision, rights).await?;
             }
             if options.dry_run {
                 return Ok(changed);
@@ -131,7 +131,7 @@ impl Registry {
         let planned = self.examine(&snapshot.state, move |before| {
             let result = edit(&mut draft, &*rights)?;
             let revision = Revision::between(before, draft.state(), subject.as_ref());
-            let removes_ids = draft.removed_ids().next().is_some();
+            let removes_ids = revision.removed().next().is_some();
             Ok((draft, Changed { result, revision, removes_ids, warnings: Vec::new() }))
         });
         planned.await.inspect_err(|failure| {
@@ -154,6 +154,7 @@ impl Registry {
         History {
             lineage: XxHash3_64::oneshot(lineage.as_bytes()),
             was_recovered: recovered_ms.is_some()
+                || image.deleted_topic(SCHEMAS).is_some()
                 || image.recovered_from().is_some()
                 || !image.timelines().earlier().is_empty(),
             is_first_change: !self.has_changed.load(Ordering::Acquire),

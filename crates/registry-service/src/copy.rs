@@ -13,7 +13,7 @@ use chronik_node::base::tasks::Task;
 use chronik_registry::State;
 use chronik_util::blocking;
 use parking_lot::Mutex;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::topic::{LogId, MAX_WAIT, Part, ReadRequest};
 use crate::{Failure, Registry};
@@ -21,6 +21,8 @@ use crate::{Failure, Registry};
 /// Long enough for an election.
 pub(crate) const TIMEOUTS: Timeouts =
     Timeouts { response: Duration::from_secs(3), retry: Duration::from_secs(3) };
+/// How long a request waits for an update if the last one has failed.
+const WAIT_AFTER_FAILURE: Duration = Duration::from_millis(500);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Larger parts are applied on a thread that serves no requests.
 const INLINE_BYTES: usize = 16 << 10;
@@ -44,6 +46,8 @@ type Update = Result<Arc<Snapshot>, Failure>;
 #[derive(Default)]
 pub(crate) struct LocalCopy {
     snapshot: Mutex<Option<Arc<Snapshot>>>,
+    /// Why the last update has failed.
+    failure: Mutex<Option<Failure>>,
     /// The number of updates that have begun.
     begun: AtomicU64,
     /// The number and the result of the last update. It is locked during an update.
@@ -89,9 +93,18 @@ impl Snapshot {
 }
 
 impl Registry {
-    /// Returns a state with every change that was committed before the call. Concurrent callers share an update.
-    pub(crate) async fn current(&self) -> Result<Arc<Snapshot>, Failure> {
+    /// Returns a state with every change that was committed before the call.
+    pub(crate) async fn current(&self) -> Update {
         self.check_enabled()?;
+        let failure = self.copy.failure.lock().clone();
+        match failure {
+            Some(failure) => timeout(WAIT_AFTER_FAILURE, self.update()).await.unwrap_or(Err(failure)),
+            None => self.update().await,
+        }
+    }
+
+    /// Concurrent callers share an update.
+    async fn update(&self) -> Update {
         let arrived = self.copy.begun.load(Ordering::Acquire);
         let mut last = self.copy.last.lock().await;
         if let Some((_, result)) = last.as_ref().filter(|(number, _)| *number > arrived) {
@@ -102,6 +115,7 @@ impl Registry {
         if let Ok(snapshot) = &result {
             *self.copy.snapshot.lock() = Some(snapshot.clone());
         }
+        *self.copy.failure.lock() = result.as_ref().err().cloned();
         *last = Some((number, result.clone()));
         result
     }
@@ -148,7 +162,8 @@ impl Registry {
 
     /// Updates the copy, unless the leader reports within its wait that nothing has changed.
     async fn await_changes(&self, log: LogId) -> Result<(), Failure> {
-        if let Some(known) = self.copy.snapshot().filter(|known| known.log == Some(log)) {
+        let has_failed = self.copy.failure.lock().is_some();
+        if let Some(known) = self.copy.snapshot().filter(|known| known.log == Some(log) && !has_failed) {
             let request = ReadRequest { log, from: known.end, waits: true };
             let part =
                 self.context.caller.call_leader(log.group, request, Timeouts::once(MAX_WAIT + CALL_TIMEOUT));
@@ -156,7 +171,7 @@ impl Registry {
                 return Ok(());
             }
         }
-        self.current().await.map(drop)
+        self.update().await.map(drop)
     }
 }
 
@@ -174,6 +189,7 @@ pub(crate) async fn follow(registry: Arc<Registry>, task: Task) {
                 sleep(RETRY_PAUSE).await;
             }
         } else {
+            registry.copy.failure.lock().take();
             task.succeed();
             if changes.changed().await.is_err() {
                 return;

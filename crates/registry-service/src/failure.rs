@@ -115,6 +115,7 @@ fn rejection(error: Error) -> ServiceError {
         Error::SubjectSoftDeleted(subject) => already_deleted(&format!("subject '{subject}'")),
         Error::VersionSoftDeleted(location) => already_deleted(&location.to_string()),
         Error::Incompatible { .. } => {
+            let message = message.trim_end_matches('.');
             conflict(ErrorCode::IncompatibleSchema, message, "chronikctl schema check lists the fields")
         }
         Error::ChangedSince(_) => conflict(ErrorCode::ChangedSince, message, "undo the later change first"),
@@ -122,7 +123,7 @@ fn rejection(error: Error) -> ServiceError {
             conflict(ErrorCode::LimitReached, message, "see chronikctl schema list --deleted")
         }
         Error::InvalidSchema(_) | Error::MissingReference(_) | Error::TooLarge(_) => {
-            invalid(ErrorCode::InvalidSchema, message, "correct the schema, its format or its references")
+            invalid(ErrorCode::InvalidSchema, message, "check that --format and --reference fit the schema")
         }
         Error::NotPermitted(_) | Error::Referenced { .. } | Error::Undecided { .. } => {
             conflict(ErrorCode::SchemaConflict, message, "see chronikctl schema list")

@@ -1,9 +1,8 @@
 //! Collects several changes in one batch, and keeps their new ids apart from those of histories that are lost.
 //!
-//! Ids begin at the number of seconds since 2026. A process raises the counter to that number before its first change,
-//! so a cluster that restarts from older disks skips the ids that it has lost, even if nothing marks the rollback.
-
-use std::collections::BTreeSet;
+//! Ids begin at the number of seconds since 2026, and the counter records how far they have come ahead of it. A process
+//! raises the counter to the sum of both before its first change. So a cluster that restarts from older disks skips one
+//! id for each second that it has lost, even if nothing marks the rollback.
 
 use crate::record::Counter;
 use crate::{Authorizer, Change, Error, Record, Response, SchemaId, State};
@@ -12,6 +11,7 @@ use crate::{Authorizer, Change, Error, Record, Response, SchemaId, State};
 const EPOCH_SECONDS: i64 = 1_767_225_600;
 /// A wrong clock must not use up the ids.
 const MAX_SECONDS: i64 = 1 << 30;
+const MAX_REACHED: i32 = 3 << 29;
 /// The ids that are skipped after a known loss, for those that were assigned faster than one per second.
 const MARGIN: i32 = 100_000;
 
@@ -20,7 +20,7 @@ const MARGIN: i32 = 100_000;
 pub struct History {
     /// A hash that differs after a rollback, a restore, a recovery or a promotion, and in a clone.
     pub lineage: u64,
-    /// Whether the cluster has been through one of those, so that even an empty topic may have had records.
+    /// Whether the cluster has been through one of those, or has deleted the topic, so that even an empty topic may have had records.
     pub was_recovered: bool,
     /// Whether this process has not made a change yet.
     pub is_first_change: bool,
@@ -33,17 +33,23 @@ impl History {
         let seconds = (self.now_ms / 1000 - EPOCH_SECONDS).clamp(0, MAX_SECONDS) as i32;
         let (stored, last, lineage) = (state.counter(), state.last_id().0, Some(self.lineage));
         let is_new = stored.lineage.is_none() && last == 0 && !self.was_recovered;
+        let reached = seconds.saturating_add(stored.lead).min(MAX_REACHED);
         if stored.lineage == lineage || is_new {
-            let last = if self.is_first_change || is_new { last.max(seconds) } else { last };
-            return Counter { last: SchemaId(last), lineage, ..stored };
+            let last = if self.is_first_change || is_new { last.max(reached) } else { last };
+            return Counter {
+                last: SchemaId(last),
+                lineage,
+                lead: stored.lead.max(last - seconds),
+                ..stored
+            };
         }
         // The time makes the floors of repeated rollbacks differ, also above ids that were imported.
-        let floor = if last <= seconds + MARGIN / 2 {
-            seconds + MARGIN
+        let floor = if last <= reached + MARGIN / 2 {
+            reached + MARGIN
         } else {
             last.saturating_add(MARGIN + seconds % MARGIN)
         };
-        Counter { last: SchemaId(floor), floor: SchemaId(floor), lineage }
+        Counter { last: SchemaId(floor), floor: SchemaId(floor), lineage, lead: floor - seconds }
     }
 }
 
@@ -55,20 +61,17 @@ pub struct Draft {
     max_bytes: usize,
     records: Vec<Record>,
     has_effect: bool,
-    removed_ids: BTreeSet<SchemaId>,
 }
 
 impl Draft {
     /// Begins a batch for the offset `end`, up to which `state` has applied the topic. `max_bytes` limits the state.
     pub fn new(state: &State, end: i64, history: &History, max_bytes: usize) -> Self {
-        let (records, removed_ids) = Default::default();
         let mut draft = Self {
             state: state.clone(),
             next_offset: end,
             max_bytes,
-            records,
+            records: Vec::new(),
             has_effect: false,
-            removed_ids,
         };
         draft.extend(state.set_counter(history.counter(state)));
         draft
@@ -79,7 +82,6 @@ impl Draft {
         let plan = self.state.plan(change, authorizer, self.max_bytes)?;
         self.has_effect |= !plan.records.is_empty();
         self.extend(plan.records);
-        self.removed_ids.extend(plan.removed_ids);
         Ok(plan.response)
     }
 
@@ -99,10 +101,5 @@ impl Draft {
     /// The batch. It is empty if the changes have no effect.
     pub fn records(&self) -> &[Record] {
         if self.has_effect { &self.records } else { &[] }
-    }
-
-    /// The ids that can no longer be looked up afterwards, so that their records become unreadable.
-    pub fn removed_ids(&self) -> impl Iterator<Item = SchemaId> {
-        self.removed_ids.iter().copied().filter(|id| self.state.with_id(*id).next().is_none())
     }
 }

@@ -110,7 +110,7 @@ pub enum Error {
     InvalidSubject,
     #[error("{0}")]
     NotPermitted(String),
-    #[error("One or more references exist to {location}: delete {} first", referrers(visible, *hidden))]
+    #[error("One or more references exist to {location}: {} must be deleted first", referrers(visible, *hidden))]
     Referenced { location: Location, visible: Vec<Location>, hidden: bool },
     #[error("{0} has been changed since")]
     ChangedSince(String),
@@ -177,7 +177,11 @@ fn joined(violations: &[Violation]) -> String {
 fn referrers(visible: &[Location], hidden: bool) -> String {
     let mut text = visible.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     if hidden {
-        let _ = write!(text, "{}those that you may not describe", if text.is_empty() { "" } else { " and " });
+        let _ = write!(
+            text,
+            "{}the versions of other owners, which you may not describe,",
+            if text.is_empty() { "" } else { " and " }
+        );
     }
     text
 }

@@ -140,7 +140,7 @@ impl State {
         let mut content = Content { format, references, metadata, rule_set: None, text };
         check_size(&content)?;
         if content.text.trim().is_empty() {
-            return Err(Error::InvalidSchema("it is empty. Put its text into the field 'schema'".to_owned()));
+            return Err(Error::InvalidSchema("it is empty".to_owned()));
         }
         for reference in &mut content.references {
             let target = if reference.version == Version::LATEST {

@@ -64,6 +64,9 @@ pub(crate) struct Counter {
     /// The [`History::lineage`](crate::History::lineage) in which it was written.
     #[serde(default)]
     pub lineage: Option<u64>,
+    /// How far the ids have come ahead of the seconds since 2026.
+    #[serde(default)]
+    pub lead: i32,
 }
 
 /// Why a record has no effect.

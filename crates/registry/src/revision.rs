@@ -88,6 +88,12 @@ impl Revision {
         self.versions.iter().map(|it| (it.version, it.before, it.after))
     }
 
+    /// The versions that are deleted permanently, or replaced by another schema.
+    pub fn removed(&self) -> impl Iterator<Item = Location> {
+        let removed = self.versions.iter().filter(|it| it.record.is_some());
+        removed.filter_map(|it| Some(Location::new(self.subject.as_ref()?, it.version)))
+    }
+
     /// Whether nothing differs.
     pub fn is_empty(&self) -> bool {
         self.versions.is_empty() && self.config.is_none() && self.mode.is_none()

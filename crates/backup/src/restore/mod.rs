@@ -54,7 +54,8 @@ const INCOMPLETE: &str = "the archive is incomplete";
 /// The obstacle, in a dry run, of a topic whose partitions all have corrupt records.
 const WOULD_WAIT: &str = "it would wait at a gap in the archive";
 const SCHEMAS_NOTE: &str = "the schemas in _schemas are restored to their newest state; chronikctl schema usage TOPIC \
-                            reports records whose schemas are missing";
+                            reports records whose schemas are missing. To get back schemas that were deleted \
+                            permanently since, restore _schemas alone to that time first";
 const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
                           check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 
@@ -163,7 +164,8 @@ impl Archive {
         }
         let wanted = searched(&settings, &chosen);
         // Partitions are archived independently, so the records of that time may need schemas that were archived later.
-        let schemas = chosen.iter().find(|it| it.name == SCHEMAS && new_name.is_none() && at_ms.is_some());
+        let has_records = chosen.len() > 1 && at_ms.is_some();
+        let schemas = chosen.iter().find(|it| it.name == SCHEMAS && has_records);
         let schemas_search = match schemas {
             Some(topic) => Some(Search::begin(store.clone(), &cluster, &[topic.id].into(), None).await?),
             None => None,

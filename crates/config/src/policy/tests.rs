@@ -39,7 +39,7 @@ const LOCAL: &str = "
     object_store.path_style object_store.secret_key oidc.audience oidc.grants oidc.issuer
     oidc.jwks_endpoint_url oidc.name_claim peers probe_port rebuild_at_new_address rejoin_after_removal
     repair_after_ms repair_disk_percent replica_move_rate retention_check_interval_ms scrub_interval_ms
-    scrub_rate sort_after_ms threads undelete_within_ms
+    bind.schema_registry schema_registry.listener scrub_rate sort_after_ms threads undelete_within_ms
 ";
 
 const LOGIN: &str = "[[listeners]]\nname = 'default'\nsasl = ['SCRAM-SHA-512']\n";
@@ -69,6 +69,7 @@ fn example(setting: Setting) -> String {
         Setting::OffsetsRetention => "broker.offsets_retention_minutes = 50000".into(),
         Setting::ReplicationFactor => "replication_factor = 1".into(),
         Setting::MinInsyncReplicas => "min_insync_replicas = 1".into(),
+        Setting::SchemaRegistry => "schema_registry.enabled = true".into(),
         Setting::ObjectStore => STORE.into(),
         Setting::KeepDeleted => format!("{STORE}keep_deleted_ms = 2592000000"),
     }

@@ -150,7 +150,10 @@ impl From<MetadataError> for ServiceError {
             MetadataError::InternalTopic { .. } => {
                 "to remove offsets, delete consumer groups or their offsets: see chronikctl group"
             }
-            MetadataError::RegistryTopic { .. } => "change schemas with chronikctl schema",
+            MetadataError::RegistryTopic { .. } => {
+                "change schemas with chronikctl schema; to replace the topic by a restored or linked one, disable the \
+                 registry first"
+            }
             _ => "see chronikctl status",
         };
         Self::new(kind, error.code(), error.to_string(), remedy).with_title("Refused")

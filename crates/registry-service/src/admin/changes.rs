@@ -62,7 +62,10 @@ impl Registry {
                 Readability::Readable => {}
                 Readability::Unreadable(violations) => {
                     let causes: Vec<_> = violations.iter().map(ToString::to_string).collect();
-                    let message = format!("the schema cannot read retained records. {}", causes.join(" "));
+                    let message = format!(
+                        "the schema cannot read retained records. {}",
+                        causes.join(" ").trim_end_matches('.')
+                    );
                     return Err(conflict(IncompatibleSchema, message, "change the schema, or add --force"));
                 }
                 Readability::Undecided(cause) => {
@@ -130,7 +133,7 @@ impl Registry {
         let changed = self.edit(Some(subject), options, &rights_of(caller), edit).await;
         let mut changed = changed.map_err(|failure| self.with_suggestion(failure, caller))?;
         if changed.removes_ids && force {
-            changed.warnings.push("Records that have these ids can no longer be decoded.".to_owned());
+            changed.warnings.push("Records that have these ids become unreadable, unless their consumer may read another subject with the id.".to_owned());
         }
         Ok(changed.into_response(dry_run, consequences))
     }

@@ -5,21 +5,23 @@ use std::sync::Arc;
 
 use chronik_acl::Operation;
 use chronik_node::base::errors::listed;
-use chronik_registry::{Registration, Resource, SchemaId, State};
+use chronik_registry::{Registration, Resource, Revision, State, topic_of};
 use chronik_util::units::count;
 
 use super::{SCAN_TIME, topics_of, user_topics};
 use crate::{Failure, Registry, Rights};
 
 impl Registry {
-    /// Fails if records of any topic need these ids, or if the topics that are expected to have them were not scanned
-    /// completely. Returns a warning if other topics were not.
+    /// Fails if retained records need the versions that a change removes, or if the topics that are expected to have
+    /// them were not scanned completely. Returns a warning if other topics were not.
     pub(crate) async fn check_unused(
         &self,
         state: &State,
-        removed: BTreeSet<SchemaId>,
+        after: &State,
+        revision: &Revision,
         rights: &Rights,
     ) -> Result<Vec<String>, Failure> {
+        let removed: Vec<_> = revision.removed().filter_map(|location| state.at(&location)).collect();
         let image =
             self.context.current_image().await.map_err(|error| Failure::Unavailable(error.message))?;
         let (mut topics, mut expected) = (user_topics(&image).collect::<Vec<_>>(), BTreeSet::new());
@@ -31,10 +33,18 @@ impl Registry {
         topics.sort_by_key(|topic| !expected.contains(&topic.name));
         let ids = self.ids_in_use(state, &topics, SCAN_TIME).await;
 
-        if let Some((id, topics)) = ids.needed.iter().find(|(id, _)| removed.contains(id)) {
-            let version = state.with_id(*id).next().map_or_default(|found| format!(" ({})", found.location));
-            let topics = named(topics.iter(), rights);
-            return Err(Failure::InUse(format!("retained records of {topics} need schema {id}{version}")));
+        for Registration { id, location, .. } in removed.into_iter().map(Arc::as_ref) {
+            // Another subject can keep the id, but a topic's consumers may be allowed to read only the topic's own.
+            let keeps = |topic: &str| after.with_id(*id).any(|it| topic_of(&it.location.subject) == topic);
+            let is_gone = after.with_id(*id).next().is_none();
+            let loses = |topic: &&String| is_gone || expected.contains(topic) && !keeps(topic);
+            let topics: Vec<_> = ids.needed.get(id).into_iter().flatten().filter(loses).collect();
+            if !topics.is_empty() {
+                let topics = named(topics.into_iter(), rights);
+                return Err(Failure::InUse(format!(
+                    "retained records of {topics} need schema {id} ({location})"
+                )));
+            }
         }
         let (blocking, others): (Vec<_>, Vec<_>) =
             ids.incomplete.iter().partition(|it| expected.contains(it));
@@ -52,9 +62,9 @@ impl Registry {
     }
 }
 
-/// The subjects that have these ids, or refer to them directly or indirectly.
-fn dependent_subjects<'a>(state: &'a State, ids: &BTreeSet<SchemaId>) -> BTreeSet<&'a str> {
-    let mut pending: Vec<&Arc<Registration>> = ids.iter().flat_map(|id| state.with_id(*id)).collect();
+/// The subjects of these versions, and of those that refer to them directly or indirectly.
+fn dependent_subjects<'a>(state: &'a State, versions: &[&'a Arc<Registration>]) -> BTreeSet<&'a str> {
+    let mut pending = versions.to_vec();
     let mut locations = BTreeSet::new();
     while let Some(next) = pending.pop() {
         if locations.insert(&next.location) {

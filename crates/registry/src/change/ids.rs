@@ -87,7 +87,6 @@ impl Batch<'_> {
                     &Key::RetiredId(found.id),
                     &Value::RetiredId(self.state.fingerprint(&found.content)),
                 );
-                self.removed_ids.push(found.id);
             }
         }
     }

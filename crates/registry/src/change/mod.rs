@@ -9,7 +9,7 @@ use crate::access::require_all;
 use crate::limits::NAME_BYTES;
 use crate::record::{Counter, Key, Value};
 use crate::state::RECORD_OVERHEAD;
-use crate::{Authorizer, Change, Error, Feature, Mode, Record, Response, SchemaId, State, Subject};
+use crate::{Authorizer, Change, Error, Feature, Mode, Record, Response, State, Subject};
 
 /// The effect of a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,8 +19,6 @@ pub struct Plan {
     pub records: Vec<Record>,
     /// The response, once the records are committed.
     pub response: Response,
-    /// The ids that can no longer be looked up afterwards, so that their records become unreadable.
-    pub removed_ids: Vec<SchemaId>,
 }
 
 impl State {
@@ -68,7 +66,7 @@ impl State {
         if !exempt && batch.added > batch.freed && self.bytes() + batch.added - batch.freed > max_bytes {
             return Err(Error::Full { limit: max_bytes });
         }
-        Ok(Plan { records: batch.records, response, removed_ids: batch.removed_ids })
+        Ok(Plan { records: batch.records, response })
     }
 
     /// Returns the records that replace the counter.
@@ -108,14 +106,13 @@ fn check_subject(subject: &str) -> Result<(), Error> {
 struct Batch<'a> {
     state: &'a State,
     records: Vec<Record>,
-    removed_ids: Vec<SchemaId>,
     added: usize,
     freed: usize,
 }
 
 impl<'a> Batch<'a> {
     fn new(state: &'a State) -> Self {
-        Self { state, records: Vec::new(), removed_ids: Vec::new(), added: 0, freed: 0 }
+        Self { state, records: Vec::new(), added: 0, freed: 0 }
     }
 
     /// Writes a value, and removes the records that spell its key differently.

@@ -118,7 +118,6 @@ fn deletion_is_soft_before_it_is_permanent_and_respects_references() {
     );
     let Ok(Route::Change(change)) = route else { panic!("{route:?}") };
     let plan = registry.state.plan(&change, EVERYTHING, 0).unwrap();
-    assert_eq!(json!(plan.removed_ids), json!([id]));
     registry.append(plan.records);
     registry.fails(&format!("GET /schemas/ids/{id}"), Value::Null, 40403);
 }

@@ -88,6 +88,24 @@ fn a_new_lineage_skips_a_burst_and_guards_the_lost_ids() {
 }
 
 #[test]
+fn a_restart_from_older_disks_skips_the_lost_ids_also_ahead_of_the_clock() {
+    let mut registry = Registry::new();
+    assert_eq!(registry.register_in(2, true, 1000, "A"), 101_001);
+    let mut snapshot = registry.clone();
+    assert_eq!(registry.register_in(2, false, 1010, "B"), 101_002);
+    assert_eq!(snapshot.register_in(2, true, 1020, "C"), 101_021);
+}
+
+#[test]
+fn a_clock_that_is_wrong_again_and_again_does_not_use_up_the_ids() {
+    let mut registry = Registry::new();
+    let times = [0, 1 << 40].into_iter().cycle().take(20).enumerate();
+    let ids: Vec<_> =
+        times.map(|(n, seconds)| registry.register_in(1, true, seconds, &format!("R{n}"))).collect();
+    assert!(ids.is_sorted() && ids[19] < 1_700_000_000, "{ids:?}");
+}
+
+#[test]
 fn repeated_rollbacks_differ_also_above_imported_ids() {
     let mut registry = Registry::new();
     registry.set_mode("IMPORT");

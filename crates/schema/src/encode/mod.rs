@@ -177,6 +177,14 @@ impl Encoder {
                     "the schema registry has no {version}subject {subject}; check {flag}subject and {flag}schema-version"
                 );
             }
+            if let Some(registry) =
+                self.decoder.registry.as_ref().filter(|it| it.is_implicit() && local.is_none())
+                && registry.has_subject(subject.clone()).await == Some(true)
+            {
+                bail!(
+                    "subject {subject} is soft-deleted; pass {flag}schema-id, or --raw to write the bytes as they are"
+                );
+            }
             if local.is_some() && named.prefix == Some(Prefix::Confluent) {
                 bail!("--proto-prefix confluent needs the id of the schema; pass {flag}schema-id");
             }

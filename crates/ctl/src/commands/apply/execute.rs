@@ -97,9 +97,10 @@ impl Sender<'_> {
                         )
                         .await
                 }
-                Step::DeleteSubject(subject) => {
+                Step::DeleteSchema(subject, version) => {
                     let request = DeleteSchemaRequest {
                         subject,
+                        version,
                         dry_run: true,
                         reason,
                         ..DeleteSchemaRequest::default()
@@ -223,12 +224,12 @@ impl Sender<'_> {
                 };
                 client.send(&REGISTER_SCHEMA, [], &request).await?;
             }
-            Some(Step::DeleteSubject(subject)) => {
+            Some(Step::DeleteSchema(subject, version)) => {
                 client
                     .send(
                         &DELETE_SCHEMA,
                         [],
-                        &DeleteSchemaRequest { subject, reason, ..DeleteSchemaRequest::default() },
+                        &DeleteSchemaRequest { subject, version, reason, ..DeleteSchemaRequest::default() },
                     )
                     .await?;
             }

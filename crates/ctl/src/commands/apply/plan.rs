@@ -11,7 +11,7 @@ use chronik_admin_types::v1::{
     ChangedValue, DependantList, DependantsRequest, Hazards, INHERITED_SETTING, QuotaEntity, SchemaProposal,
     SchemaStatus, SchemaVerdict, TopicAlteration, TopicAnswer, quota_entity_text, streams_application_ids,
 };
-use chronik_metadata::is_internal;
+use chronik_metadata::{SCHEMAS, is_internal};
 use chronik_util::CommandLine;
 use chronik_util::units::count;
 use serde::Serialize;
@@ -37,8 +37,8 @@ pub(super) enum Step {
     AlterSubject(String, Option<String>),
     /// Its versions are those of the cluster.
     RegisterSchema(SchemaProposal),
-    /// A soft deletion.
-    DeleteSubject(String),
+    /// A soft deletion of a subject, or of one of its versions.
+    DeleteSchema(String, Option<i32>),
     CreateUser(String),
     DeleteUser(String),
     CreateAcl(Binding),
@@ -70,14 +70,14 @@ pub(super) enum Phase {
     DeleteDenials,
     DeleteQuotas,
     DeleteGroups,
-    DeleteSubjects,
+    DeleteSchemas,
     DeleteTopics,
 }
 
 impl Phase {
     /// Whether its changes depend on each other, through references and versions.
     pub fn is_sequential(self) -> bool {
-        matches!(self, Self::RegisterSchemas | Self::DeleteSubjects)
+        matches!(self, Self::RegisterSchemas | Self::DeleteSchemas)
     }
 }
 
@@ -128,7 +128,8 @@ impl Change {
             Step::CreateTopic(name, _) | Step::AlterTopic { name, .. } | Step::DeleteTopic(name) => {
                 ("topic", name.clone())
             }
-            Step::AlterSubject(name, _) | Step::DeleteSubject(name) => ("subject", name.clone()),
+            Step::AlterSubject(name, _) | Step::DeleteSchema(name, None) => ("subject", name.clone()),
+            Step::DeleteSchema(name, Some(version)) => ("schema", format!("{name} v{version}")),
             Step::RegisterSchema(it) => {
                 ("schema", format!("{} v{}", it.subject, it.version.unwrap_or_default()))
             }
@@ -159,7 +160,7 @@ impl Change {
             Step::DeleteTopic(_) => Phase::DeleteTopics,
             Step::AlterSubject(..) => Phase::SetSubjects,
             Step::RegisterSchema(_) => Phase::RegisterSchemas,
-            Step::DeleteSubject(_) => Phase::DeleteSubjects,
+            Step::DeleteSchema(..) => Phase::DeleteSchemas,
             Step::CreateUser(_) => Phase::CreateUsers,
             Step::DeleteUser(_) => Phase::DeleteUsers,
             Step::CreateAcl(acl) if acl.permission == Permission::Deny => Phase::CreateDenials,
@@ -308,7 +309,7 @@ impl Plan {
                 }
                 SchemaStatus::Incompatible => {
                     format!(
-                        "the schema is incompatible ({}). {}",
+                        "the schema is incompatible ({}). {} If that is intended, apply it with the compatibility NONE first.",
                         verdict.compatibility,
                         violations.collect::<Vec<_>>().join(" ")
                     )
@@ -323,25 +324,9 @@ impl Plan {
             };
             self.blockers.push(file.at_schema(index, format!("subject {subject}: {problem}")));
         }
-        // A subject can be deleted only after those that refer to it, and one that stays keeps its references.
-        let mut kept: BTreeSet<_> =
-            wanted.iter().flat_map(|it| &it.references).map(|it| &it.subject).collect();
-        kept.extend(listed);
-        let order = schemas::order(found).unwrap_or_else(|_| (0..found.len()).collect());
-        let mut seen = BTreeSet::new();
-        let mut subjects = Vec::new();
-        for version in order.into_iter().rev().map(|index| &found[index]) {
-            if kept.contains(&version.subject) {
-                kept.extend(version.references.iter().map(|it| &it.subject));
-            }
-            subjects.push(&version.subject);
-        }
-        subjects.reverse();
-        subjects.retain(|subject| !kept.contains(subject) && seen.insert(*subject));
-        let deletions = subjects
-            .into_iter()
-            .rev()
-            .map(|it| Change::new(Action::Delete, Step::DeleteSubject(it.clone()), Vec::new()));
+        let deletions = schemas::unlisted(wanted, verdicts, found).into_iter().map(|(subject, version)| {
+            Change::new(Action::Delete, Step::DeleteSchema(subject.clone(), version), Vec::new())
+        });
         if prune { &mut self.changes } else { &mut self.unlisted }.extend(deletions);
         self.changes.sort_by_key(Change::phase);
         self.unlisted.sort_by_key(Change::phase);
@@ -386,7 +371,7 @@ impl Plan {
                 | Step::AlterGroup(..)
                 | Step::AlterSubject(..)
                 | Step::RegisterSchema(_)
-                | Step::DeleteSubject(_) => {}
+                | Step::DeleteSchema(..) => {}
             }
         }
         (request != DependantsRequest::default()).then_some(request)
@@ -468,7 +453,9 @@ impl Plan {
                 values,
             ));
         }
-        for name in found.keys().filter(|name| !wanted.contains_key(*name) && !is_internal(name)) {
+        for name in
+            found.keys().filter(|name| !wanted.contains_key(*name) && !is_internal(name) && *name != SCHEMAS)
+        {
             self.unlisted.push(Change::new(Action::Delete, Step::DeleteTopic(name.clone()), Vec::new()));
         }
     }

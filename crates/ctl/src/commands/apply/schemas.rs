@@ -1,8 +1,8 @@
-//! Orders the schemas of a file by their references, and divides them into requests. Pure.
+//! Orders the schemas of a file by their references, divides them into requests, and finds those that it omits. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chronik_admin_types::v1::{INHERITED_SETTING, MAX_SCHEMAS_BODY, SchemaProposal};
+use chronik_admin_types::v1::{INHERITED_SETTING, MAX_SCHEMAS_BODY, SchemaProposal, SchemaVerdict};
 
 /// For each schema, the indexes of those that must be registered before it.
 fn predecessors(all: &[SchemaProposal]) -> Vec<Vec<usize>> {
@@ -95,6 +95,45 @@ pub(super) fn with_levels(
     proposals
 }
 
+/// Returns the subjects that the file omits, and the versions after its last one of a subject, in an order in which they
+/// can be deleted. Earlier versions are history, which a file need not repeat. What a kept version refers to is kept.
+pub(super) fn unlisted<'a>(
+    wanted: &[SchemaProposal],
+    verdicts: &[SchemaVerdict],
+    found: &'a [SchemaProposal],
+) -> Vec<(&'a String, Option<i32>)> {
+    let mut last_kept = BTreeMap::new();
+    let keep = |last_kept: &mut BTreeMap<String, i32>, subject: &String, version: Option<i32>| {
+        let last = last_kept.entry(subject.clone()).or_default();
+        *last = version.unwrap_or(i32::MAX).max(*last);
+    };
+    for (proposal, verdict) in wanted.iter().zip(verdicts) {
+        keep(&mut last_kept, &proposal.subject, verdict.version);
+    }
+    let listed: BTreeSet<_> = wanted.iter().map(|it| &it.subject).collect();
+    for used in wanted.iter().flat_map(|it| &it.references).filter(|it| !listed.contains(&it.subject)) {
+        keep(&mut last_kept, &used.subject, None);
+    }
+    let mut deletions = Vec::new();
+    for index in order(found).unwrap_or_else(|_| (0..found.len()).collect()).into_iter().rev() {
+        let SchemaProposal { subject, version, references, .. } = &found[index];
+        if last_kept.get(subject).is_none_or(|last| *version > Some(*last)) {
+            deletions.push((subject, *version));
+            continue;
+        }
+        for used in references {
+            keep(&mut last_kept, &used.subject, used.version.filter(|_| listed.contains(&used.subject)));
+        }
+    }
+    // A whole subject is deleted in place of its first version, which all its referrers precede.
+    let first: BTreeMap<_, _> = deletions.iter().copied().collect();
+    let deletion = |(subject, version): (&'a String, _)| match last_kept.get(subject) {
+        Some(last) => (version > Some(*last)).then_some((subject, version)),
+        None => (first[subject] == version).then_some((subject, None)),
+    };
+    deletions.into_iter().filter_map(deletion).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use chronik_admin_types::v1::SchemaReference;
@@ -125,6 +164,22 @@ mod tests {
             order(&[schema("c", 1, &[]), schema("a", 1, &[("b", None)]), schema("b", 1, &[("a", None)])]),
             Err(1)
         );
+    }
+
+    #[test]
+    fn a_file_omits_other_subjects_and_later_versions_but_no_history_and_no_reference() {
+        let found = [
+            schema("listed", 1, &[("used", Some(1))]),
+            schema("listed", 2, &[]),
+            schema("listed", 3, &[("other", Some(2))]),
+            schema("other", 1, &[]),
+            schema("other", 2, &[]),
+            schema("used", 1, &[]),
+            schema("used", 2, &[]),
+        ];
+        let verdict = SchemaVerdict { version: Some(2), ..SchemaVerdict::default() };
+        let omitted = unlisted(&found[1..2], &[verdict], &found);
+        assert_eq!(omitted, [(&"listed".to_owned(), Some(3)), (&"other".to_owned(), None)]);
     }
 
     #[test]

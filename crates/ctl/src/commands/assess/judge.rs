@@ -149,14 +149,18 @@ fn security(facts: &Facts) -> Vec<Finding> {
             .instead("create them again, with chronikctl user create or kafka-configs")
     });
     let acls = count(&facts.acls).map(|count| {
-        Finding::new(Verdict::Note, format!("ACLs are not copied; this Kafka has {count}")).instead(
-            "list them with kafka-acls, recreate them on Chronik with the same tool, and enable [acl]",
+        Finding::new(
+            Verdict::Note,
+            format!("a link copies no ACLs for the cluster; this Kafka has {count} ACLs in all"),
         )
+        .instead("enable [acl], and recreate those that link describe lists as not copied")
     });
     let quotas = count(&facts.quotas).map(|count| {
-        Finding::new(Verdict::Note, format!("quotas are not copied; this Kafka has {count}")).instead(
-            "list them with kafka-configs, and set them on Chronik with the same tool or chronikctl quota",
+        Finding::new(
+            Verdict::Note,
+            format!("a link copies only the quotas of users and client ids; this Kafka has {count} in all"),
         )
+        .instead("set the others with kafka-configs or chronikctl quota")
     });
     [users, acls, quotas].into_iter().flatten().collect()
 }

@@ -104,7 +104,7 @@ pub fn judge(registry: &Registry) -> Vec<Finding> {
         );
     }
     let contexts = change(format!(
-        "{} of {SCHEMAS} belong to contexts, and are not served",
+        "Chronik would not serve the subjects in contexts: {} of {SCHEMAS}",
         count(skipped.in_context, "record")
     ));
     add(
@@ -119,7 +119,7 @@ pub fn judge(registry: &Registry) -> Vec<Finding> {
     add(!survey.dangling.is_empty(), missing.about("versions", dangling));
     let ignored = skipped.unknown_type + skipped.malformed;
     let message = format!(
-        "{} of {SCHEMAS} have an unknown type or are malformed, and are ignored",
+        "Chronik would ignore what is malformed or has an unknown type: {} of {SCHEMAS}",
         count(ignored, "record")
     );
     add(ignored > 0, Finding::new(Verdict::Note, message));

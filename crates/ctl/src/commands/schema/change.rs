@@ -12,7 +12,7 @@ use chronik_util::screen::{hanging, line, width};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Args, value_parser};
 
-use super::{ScanArgs, SourceArgs};
+use super::{ScanArgs, SourceArgs, nested};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::DRY_RUN;
@@ -153,8 +153,12 @@ impl CheckArgs {
             .unwrap_or_default();
         let passes = matches!(verdict.status, SchemaStatus::Registered | SchemaStatus::Compatible);
         let names = || vec![verdict.status.to_string()];
-        let report =
-            call.report("SchemaVerdict", &verdict, |width| render_verdict(&verdict, width), names)?;
+        let report = call.report(
+            "SchemaVerdict",
+            &nested("verdict", &verdict),
+            |width| render_verdict(&verdict, width),
+            names,
+        )?;
         Ok(report.with_exit_code(if passes { 0 } else { FAILS }))
     }
 }
@@ -178,6 +182,12 @@ fn render_verdict(verdict: &SchemaVerdict, width: Option<u16>) -> String {
     };
     let mut out = String::new();
     hanging(&mut out, "", &summary, width);
+    if verdict.status == SchemaStatus::Compatible
+        && !["BACKWARD", "FULL"].iter().any(|it| compatibility.starts_with(it))
+    {
+        let note = "This level does not require that it can read the retained records. To check that, add --compatibility BACKWARD.";
+        hanging(&mut out, "", note, width);
+    }
     for violation in &verdict.violations {
         out.push('\n');
         hanging(&mut out, "", &schemas::violation(violation), width);
@@ -289,7 +299,7 @@ fn report(
         render_change(summary, values, &result.warnings, width) + if result.dry_run { DRY_RUN } else { "" }
     };
     let names = || result.id.map(|id| id.to_string()).or(result.subject.clone()).into_iter().collect();
-    Ok(undo::with_hint(call.report(kind, result, table, names)?, call, client))
+    Ok(undo::with_hint(call.report(kind, &nested("change", result), table, names)?, call, client))
 }
 
 fn render_change(summary: &str, values: &[ChangedValue], warnings: &[String], width: Option<u16>) -> String {

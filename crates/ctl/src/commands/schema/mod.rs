@@ -37,6 +37,11 @@ pub enum SchemaCommand {
     Usage(read::UsageArgs),
 }
 
+/// Puts a result under a key of its own, because the output's `version` is that of its format.
+fn nested<'a, T>(key: &'a str, result: &'a T) -> std::collections::BTreeMap<&'a str, &'a T> {
+    [(key, result)].into()
+}
+
 impl SchemaCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {

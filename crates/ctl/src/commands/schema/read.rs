@@ -16,7 +16,7 @@ use clap::{Args, ValueHint, value_parser};
 use serde::Serialize;
 use similar::TextDiff;
 
-use super::ScanArgs;
+use super::{ScanArgs, nested};
 use crate::support::call::{Call, help_end};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, number, prose, render, text, wrapped};
@@ -229,7 +229,7 @@ impl ShowArgs {
             lines.extend((places.len() > 1).then(|| ("Also", places[1..].join(", "))));
             format!("{}\n{}", facts(&lines), visible_lines(&schema))
         };
-        call.report("Schema", &shown, table, || vec![shown.id.to_string()])
+        call.report("Schema", &nested("schema", &shown), table, || vec![shown.id.to_string()])
     }
 }
 

@@ -116,7 +116,7 @@ impl WhyArgs {
             let state = group.as_ref().map(|group| {
                 let advice = vitals::advice(&group.diagnoses, &group.observations, &command, width);
                 let stops = schemas.as_ref().map_or_default(|stops| stops.render(call, width));
-                render_group(group, now_ms(), width) + &stops + &advice + &reported + "\n"
+                render_group(group, schemas.is_some(), now_ms(), width) + &stops + &advice + &reported + "\n"
             });
             let history = match (&*timeline.moments, group) {
                 ([], Some(group)) => {
@@ -189,7 +189,7 @@ fn render_consumers(consumers: &ConnectionList, width: Option<u16>) -> String {
     out + &missing(&consumers.missing_nodes, "the consumers that report to them are missing.", width)
 }
 
-fn render_group(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
+fn render_group(group: &GroupInfo, has_schema_finding: bool, now_ms: i64, width: Option<u16>) -> String {
     let summary = &group.summary;
     let lag = summary.lag.map_or("unknown".to_owned(), |lag| count(lag.unsigned_abs(), "record"));
     let members = count(summary.members, "member");
@@ -207,7 +207,7 @@ fn render_group(group: &GroupInfo, now_ms: i64, width: Option<u16>) -> String {
     let problem =
         group.streams.as_ref().and_then(|streams| streams.problem.as_ref()).filter(|_| summary.members > 0);
     problems.extend(problem.map(|problem| format!("No task is assigned. {problem}")));
-    let is_in_doubt = !group.diagnoses.is_empty() || !group.observations.is_empty();
+    let is_in_doubt = has_schema_finding || !group.diagnoses.is_empty() || !group.observations.is_empty();
     if problems.is_empty() && !is_in_doubt && summary.stuck_on.is_none() && summary.lag.is_some() {
         sentences.push("It is not stuck.".to_owned());
     }
@@ -237,13 +237,13 @@ mod tests {
         }))
         .unwrap();
         assert_eq!(
-            render_group(&group, 75_000, None),
+            render_group(&group, false, 75_000, None),
             "Group billing: Stable, 1 member, lag 940 records.\n\
              Stuck on orders-1: committed offset 5 has not advanced for 1 min 15 s (lag: 40 records).\n\
              The partition is assigned to app\\u001b[2J on 10.0.0.7.\n"
         );
         group.summary.stuck_on = None;
-        assert!(render_group(&group, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
+        assert!(render_group(&group, false, 75_000, None).ends_with("940 records.\nIt is not stuck.\n"));
     }
 
     #[test]
