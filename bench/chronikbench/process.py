@@ -2,6 +2,7 @@
 
 import resource
 import subprocess
+import time
 
 from server import TIED
 from waiting import Failed
@@ -46,6 +47,11 @@ def ended_children_cpu_seconds():
     """CPU of the children that were waited for: of load generators, while no server ends."""
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     return used.ru_utime + used.ru_stime
+
+
+def cpu_seconds_of(nodes):
+    """Reads the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
+    return sum(time.clock_gettime(~node.process.pid << 3 | 2) for node in nodes)
 
 
 def last_line(text):

@@ -27,6 +27,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--records", type=positive, default=30_000, help="in that topic")
     parser.add_argument("--groups", type=positive, default=500)
     parser.add_argument("--acls", type=positive, default=2000)
+    parser.add_argument("--schemas", type=positive, default=500, help="each in a subject of its own")
     parser.add_argument("--rounds", type=positive, default=3, help="of each case; the median counts")
     parser.add_argument("--pause", type=float, default=0, help="seconds before each round, in which the nodes' caches expire")
     parser.add_argument("--only", type=re.compile, default="", metavar="REGEX", help="the cases whose titles match")

@@ -59,9 +59,19 @@ recover
 restart-plan
 restore orders --as $new --dry-run
 restore wide --as $new --dry-run
+schema check invoices-value --file next.avsc
+schema check wide-value --file next.avsc
+schema diff invoices-value
+schema list
+schema list invoices-value
+schema show --id $schema_id
+schema show invoices-value
+schema usage invoices
+schema usage wide
 status
 top --once
 topic clients orders
+topic consume invoices
 topic consume orders --last 10
 topic consume wide
 topic describe orders
@@ -110,6 +120,10 @@ CHANGES: list[Change] = [
     ("partition transfer-leader $new-0 --to $follower --yes", [o.topic], []),
     ("quota delete --user $new --yes", [o.QUOTA], []),
     ("quota set --user $new producer_byte_rate=10MB --yes", [], [o.NO_QUOTA]),
+    ("schema alter $new-value --compatibility FULL --yes", [o.SUBJECT], [o.NO_SUBJECT]),
+    ("schema delete $new-value --permanent --yes", [o.topic, o.SUBJECT], []),
+    ("schema delete $new-value --yes", [o.SUBJECT], [o.NO_SUBJECT]),
+    ("schema register $new-value --file next.avsc --yes", [o.topic, o.SUBJECT], [o.NO_SUBJECT]),
     ("topic alter $new --partitions 2 --yes", [o.topic], []),
     ("topic alter $new --set retention.ms=1d --yes", [o.topic], []),
     ("topic create $new --partitions 1", [], []),

@@ -3,7 +3,7 @@
 import json
 import uuid
 
-from chronikbench.growth.stage import SECONDS, Stage, acl
+from chronikbench.growth.stage import SECONDS, Stage, acl, schema
 
 # isort: split
 import wire
@@ -27,6 +27,8 @@ PAUSED_LINK = "POST links/$new/pause {}"
 NO_TOPIC = "DELETE topics/$new {}"
 ALTERED_TOPIC = 'PATCH topics/$new {"config": {"retention.ms": "86400000"}}'
 PAUSED_GROUP = "POST groups/$new/pause {}"
+SUBJECT = "POST schemas/register " + json.dumps(schema("$new-value", 1))
+NO_SUBJECT = 'POST schemas/delete {"subject": "$new-value", "permanent": true}'
 NO_TRANSACTION = 'POST transactions/abort {"transactional_id": "$new"}'
 
 

@@ -11,7 +11,7 @@ from typing import Any
 
 from chronikbench.growth import objects as o
 from chronikbench.growth.cases import Case, Step, Table
-from chronikbench.growth.stage import Stage, acl
+from chronikbench.growth.stage import Stage, acl, schema
 
 PARAMETERS = {"topic": "orders", "partition": "0", "offset": "0", "group": "billing", "name": "orders-0", "object": "orders"}
 PARAMETERS |= {"link": "old", "user": "alice", "id": "2"}
@@ -58,6 +58,7 @@ REQUESTS = {
     "POST groups/{group}/reset-live-offsets": Request("$new", before=[o.member], after=[o.no_member]),
     "POST groups/{group}/reset-offsets": new(o.GROUP),
     "POST groups/{group}/resume": new(o.share_member, o.PAUSED_GROUP, after=[o.no_share_member]),
+    "GET groups/{group}/schema-stops": Request("accounting"),
     "POST groups/{group}/skip": Request("$new", before=[o.member], after=[o.no_member]),
     "POST keys": new(name="$new"),
     "DELETE keys/{id}": Request("$key", before=[o.key]),
@@ -75,6 +76,10 @@ REQUESTS = {
     "PATCH quotas": new(after=[o.NO_QUOTA], entity={"user": "$new"}),
     "POST recovery": Request(body={"lost": []}),
     "POST restore": Request(body={"at_ms": None}),
+    "POST schemas/alter": new(o.SUBJECT, after=[o.NO_SUBJECT], subject="$new-value"),
+    "POST schemas/check": Request(body={"schemas": [schema("invoices-value", 3)]}),
+    "POST schemas/delete": new(o.topic, o.SUBJECT, subject="$new-value", version=None, permanent=True),
+    "POST schemas/register": new(o.topic, o.SUBJECT, after=[o.NO_SUBJECT], **schema("$new-value", 2)),
     "PATCH settings": new(after=[o.NO_SETTING], node_id=None, settings={"replica_move_rate": "200MiB"}),
     "POST topics": new(topic="$new"),
     "DELETE topics/{topic}": new(o.topic),
@@ -84,6 +89,7 @@ REQUESTS = {
     "POST topics/{topic}/records/partitioning": Request(),
     "POST topics/{topic}/records/read": Request(),
     "POST topics/{topic}/records/write": Request(),
+    "GET topics/{topic}/schemas": Request("invoices"),
     "POST topics/{topic}/trim": new(o.topic, before_offset=5),
     "POST topics/{topic}/undelete": new(o.topic, o.NO_TOPIC, new_name=None),
     "POST topics/{topic}/verify-link": Request("copied"),

@@ -1,7 +1,8 @@
 """A cluster with content, and the means to send it commands, admin requests and Kafka requests.
 
-`orders`, its group `billing` and the objects of a case have the same size in every cluster. The numbers of other topics, groups
-and ACLs follow the `Size`, as do the partitions and records of the topic `wide`, which the group `wide-readers` reads.
+`orders`, its group `billing`, `invoices` and the objects of a case have the same size in every cluster. The numbers of other
+topics, groups, ACLs and schemas follow the `Size`, as do the partitions and records of the topic `wide`, which the group
+`wide-readers` reads. These three topics have subjects, but only the records of `invoices` have schema ids.
 """
 
 import argparse
@@ -13,16 +14,16 @@ import re
 import shlex
 import string
 import subprocess
-import time
 import urllib.error
 import urllib.request
 import uuid
 from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from chronikbench.paths import KAFKA_JARS
-from chronikbench.process import last_line
-from chronikbench.systems.chronik import ThreadedNode
+from chronikbench.process import cpu_seconds_of, last_line
+from chronikbench.systems.chronik import RegistryNode, ThreadedNode
 
 # isort: split
 # Importing the package has put tests/harness and tests/differential on the path.
@@ -36,6 +37,7 @@ from waiting import Failed, until
 
 SECONDS = 600
 ORDERS_PARTITIONS, ORDERS_RECORDS = 6, 12_000
+INVOICES_PER_VERSION = 400
 # The exit code of a command that has worked, and reports a finding.
 FINDING = 10
 TO_TRANSACTION_COORDINATOR = {"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "DescribeTransactions"}
@@ -49,6 +51,7 @@ class Size:
     groups: int
     acls: int
     records: int
+    schemas: int
 
     def times(self, factor: int) -> Size:
         return Size(*(factor * count for count in dataclasses.astuple(self)))
@@ -61,30 +64,32 @@ def chunks(count: int, length: int) -> Iterator[range]:
     return (range(start, min(start + length, count)) for start in range(0, count, length))
 
 
-def cpu_seconds_of(nodes: Iterable[Any]) -> float:
-    """Reads the CPU clocks of their processes (clock_getcpuclockid), which are finer than /proc."""
-    return sum(time.clock_gettime(~node.process.pid << 3 | 2) for node in nodes)
-
-
 def acl(principal: str, kind: str, name: str, operation: str = "read") -> Message:
     entry = {"principal": principal, "host": "*", "permission": "allow", "operation": operation}
     return entry | {"resource_type": kind, "name": name, "pattern_type": "literal"}
 
 
-def produce(bootstrap: str, topic: str, count: int) -> None:
+def schema(subject: str, version: int, name: str = "Event") -> Message:
+    """The fields of a registration. Each version adds an optional string to an Avro record."""
+    fields = [{"name": f"note{number}", "type": "string", "default": ""} for number in range(version)]
+    return {"subject": subject, "format": "avro", "schema": json.dumps({"type": "record", "name": name, "fields": fields})}
+
+
+def produce(bootstrap: str, topic: str, count: int, value: bytes | None = None) -> None:
+    """Without a value, the records are orders in JSON."""
     failures: list[object] = []
     settings = {"partitioner": "murmur2", "enable.idempotence": True, "delivery.report.only.error": True, "linger.ms": 50}
     producer = Producer({"bootstrap.servers": bootstrap, "on_delivery": lambda error, _: failures.append(error), **settings})
     for number in range(count):
         while len(producer) >= 50_000:
             producer.poll(0.01)
-        producer.produce(topic, json.dumps({"order": number, "status": "paid", "note": "x" * 150}), f"order-{number}")
+        producer.produce(topic, value or json.dumps({"order": number, "status": "paid", "note": "x" * 150}), f"order-{number}")
     if producer.flush(SECONDS) or failures:
         raise Failed(f"{topic} could not be filled: {failures[:1]}")
 
 
 class Stage:
-    """Four nodes with ACLs and an archive, so that one could be removed. A fifth is the source of a cluster link."""
+    """Four nodes with ACLs, schemas and an archive, so that one could be removed. A fifth is the source of a cluster link."""
 
     def __init__(self, options: argparse.Namespace) -> None:
         options.data_dir.mkdir(parents=True, exist_ok=True)
@@ -105,8 +110,11 @@ class Stage:
         archive = {"backend": "local", "bucket": str(self.directory / "archive")}
         own: Message = {"acl": {"enabled": True}, "object_store": archive, "auto_leader_rebalance": False}
         own["broker"] = {"group_initial_rebalance_delay_ms": 0}
-        for cluster, count, settings in [(self.cluster, 4, common | own), (self.source, 1, common)]:
-            cluster.node_class = type("StageNode", (ThreadedNode,), {"settings": settings})
+        for cluster, count, base, settings in [
+            (self.cluster, 4, RegistryNode, common | own),
+            (self.source, 1, ThreadedNode, common),
+        ]:
+            cluster.node_class = type("StageNode", (base,), {"settings": settings})
             cluster.prepare(count)
             cluster.start()
         for node in self.cluster.nodes + self.source.nodes:
@@ -127,7 +135,7 @@ class Stage:
         self.request("POST", "acls", {"acls": [acl("User:ANONYMOUS", *resource, "all") for resource in resources]})
         for numbers in chunks(size.acls, 300):
             self.request("POST", "acls", {"acls": [acl(f"User:team-{n % 50}", "topic", f"topic-{n}") for n in numbers]})
-        self.create_topics({"orders": ORDERS_PARTITIONS, "wide": size.partitions})
+        self.create_topics({"orders": ORDERS_PARTITIONS, "wide": size.partitions, "invoices": 1})
         for numbers in chunks(size.topics, 100):
             self.create_topics({f"topic-{number}": 1 for number in numbers})
         self.wait_healthy()
@@ -137,6 +145,7 @@ class Stage:
         self.commit("wide-readers", "wide", range(size.partitions), 0)
         for number in range(size.groups):
             self.commit(f"group-{number}", f"topic-{number % size.topics}", [0], 0)
+        self.register_schemas(size.schemas)
         self.run('POST users {"name": "alice"}')
         self.run('PATCH quotas {"entity": {"user": "alice"}, "limits": {"producer_byte_rate": 1048576}}')
         self.variables["operation"] = str(self.request("POST", "/admin/rebalance", {"leaders_only": True})["operation_id"])
@@ -153,6 +162,22 @@ class Stage:
         self.leader = self.request("GET", "partitions/orders/0")["leader"]
         (self.directory / "cluster.yaml").write_text(self.command(["export"]).stdout)
         (self.directory / "lines.txt").write_text("".join(f"order-{number}:paid\n" for number in range(1000)))
+
+    def register_schemas(self, count: int) -> None:
+        """`$schema_id` is an id of `invoices`. The file next.avsc can follow the two versions of the named topics."""
+
+        def register(fields: Message) -> int:
+            return int(self.request("POST", "schemas/register", fields)["id"])
+
+        with ThreadPoolExecutor(4) as pool:
+            list(pool.map(register, (schema(f"topic-{number}-value", 1, f"Event{number}") for number in range(count))))
+        for version in (1, 2):
+            ids = {topic: register(schema(f"{topic}-value", version)) for topic in ("orders", "wide", "invoices")}
+            invoice = b"\0" + ids["invoices"].to_bytes(4) + b"\x08paid" * version
+            produce(self.cluster.bootstrap, "invoices", INVOICES_PER_VERSION, invoice)
+        self.variables["schema_id"] = str(ids["invoices"])
+        self.commit("accounting", "invoices", [0], INVOICES_PER_VERSION)
+        (self.directory / "next.avsc").write_text(schema("", 3)["schema"])
 
     def link(self) -> None:
         """The link `old` copies `copied`, and has copied `promoted`."""
@@ -187,7 +212,7 @@ class Stage:
 
     def cpu_seconds(self) -> float:
         """Of the four nodes."""
-        return cpu_seconds_of(self.cluster.nodes)
+        return float(cpu_seconds_of(self.cluster.nodes))
 
     @property
     def new(self) -> str:

@@ -15,9 +15,8 @@ from collections.abc import Iterator
 
 from chronikbench import calls, machine
 from chronikbench.growth.report import Cost
-from chronikbench.growth.stage import cpu_seconds_of
 from chronikbench.operations import COMMAND_SECONDS, parse_with_programs, positive
-from chronikbench.process import allow_many_files, ended_children_cpu_seconds, output_of
+from chronikbench.process import allow_many_files, cpu_seconds_of, ended_children_cpu_seconds, output_of
 from chronikbench.records import values
 from chronikbench.scenarios.costs import wait_written
 from chronikbench.systems.chronik import ChronikThreads, ThreadedNode
@@ -105,7 +104,7 @@ class Bench:
         calls.delete_topic(self.cluster, TOPIC, COMMAND_SECONDS)
 
     def cpu_seconds(self) -> float:
-        return cpu_seconds_of(self.cluster.nodes)
+        return float(cpu_seconds_of(self.cluster.nodes))
 
     def sample_use(self) -> float:
         """Returns the cores that the nodes use now."""

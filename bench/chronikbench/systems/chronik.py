@@ -5,7 +5,7 @@ import os
 from chronikbench import machine
 from chronikbench.systems.cluster import Cluster
 
-from node import Node
+from node import Node, merged
 
 UNSORTED = "chronik_wal_unsorted_bytes"
 
@@ -39,6 +39,17 @@ def total(cluster, metric):
 
 class ThreadedNode(Node):
     threads = 4
+
+
+class RegistryNode(ThreadedNode):
+    """A node that serves the schema registry, unless its settings disable it."""
+
+    services = (*Node.services, "schema_registry")
+
+    def write_config(self, peers):
+        registry = {"schema_registry": {"enabled": True}, "bind": {"schema_registry": self.at("schema_registry")}}
+        self.settings = merged(registry, self.settings)
+        super().write_config(peers)
 
 
 class ChronikThreads(Chronik):
