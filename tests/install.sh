@@ -2,7 +2,7 @@
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, oidc-provider, franz-go, Java's Avro, and Kafka's own tools and programs.
 # install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, nginx, haproxy,
-# Confluent's registry client, MinIO, packaging and container tools and Kubernetes, for the slow tests.
+# Confluent's registry clients, MinIO, packaging and container tools and Kubernetes, for the slow tests.
 # install.sh maintenance: like install.sh, and also all other client libraries, nginx and haproxy; --all includes them.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
@@ -78,6 +78,7 @@ debian_packages() { # [--all]
         have buildah buildah
         have dnsmasq dnsmasq-base
         have dpkg-shlibdeps dpkg-dev
+        have gcc gcc
         have logrotate logrotate
         have runc runc
         have umoci umoci
@@ -112,13 +113,18 @@ go_command() {
 go_build() { # DIRECTORY PROGRAM ARGUMENT...
     local go target=$PWD/.deps/$2
     go=$(go_command)
-    (cd "$1" && GOTOOLCHAIN=local CGO_ENABLED=0 "$go" build -o "$target" "${@:3}")
+    (cd "$1" && GOTOOLCHAIN=local CGO_ENABLED=${cgo:-0} "$go" build -o "$target" "${@:3}")
 }
 
 other_go_clients() {
     go_build clients/go/others kafka-go ./kafka-go
     go_build clients/go/others sarama ./sarama
     go_build clients/go/others sarama-1.38 -modfile=sarama-1.38.mod ./sarama
+}
+
+# Confluent's serializers import its binding of librdkafka, which needs cgo.
+go_serializers() {
+    cgo=1 go_build clients/go/registry go-serializers .
 }
 
 # Unpacked and not installed, so that no service is started.
@@ -214,8 +220,8 @@ kafka_adapter() {
     java -XX:TieredStopAtLevel=1 -cp '.deps/kafka-adapter:.deps/kafka-suites/*' chronik.adapter.Hooks .deps/kafka-adapter
 }
 
-npm_packages() {
-    npm ci --prefix clients/js --silent --no-fund --no-audit
+npm_packages() { # DIRECTORY
+    npm ci --prefix "$1" --silent --no-fund --no-audit --ignore-scripts
 }
 
 mkdir -p .deps
@@ -238,7 +244,7 @@ if [ "${1:-}" = kafka-suites ]; then
     exit
 fi
 once .venv clients/requirements.txt ../.python-version -- python_environment
-once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- npm_packages
+once clients/js/node_modules clients/js/package.json clients/js/package-lock.json -- npm_packages clients/js
 once .deps/franz-go clients/go/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go franz-go .
 once .deps/load clients/go/load/*.go clients/go/go.mod clients/go/go.sum -- go_build clients/go load ./load
 once .deps/share-worker clients/go/shareworker/main.go clients/go/go.mod clients/go/go.sum -- go_build clients/go share-worker ./shareworker
@@ -257,6 +263,8 @@ if [ "${1:-}" = --all ]; then
     java_packages clients/java/connect/pom.xml .deps/connect
     java_packages clients/java/flink/pom.xml .deps/flink
     java_packages clients/java/registry/pom.xml .deps/registry
+    once .deps/go-serializers clients/go/registry/* -- go_serializers
+    once clients/js/registry/node_modules/@confluentinc clients/js/registry/package{,-lock}.json -- npm_packages clients/js/registry
     kafka_suites
     once .deps/burrow install.sh -- unpacked_package burrow
     once .deps/prometheus install.sh -- unpacked_package prometheus
