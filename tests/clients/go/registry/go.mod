@@ -5,7 +5,7 @@ go 1.27.0
 require (
 	github.com/confluentinc/confluent-kafka-go/v2 v2.16.1
 	github.com/twmb/franz-go v1.22.6
-	google.golang.org/protobuf v1.36.10
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
