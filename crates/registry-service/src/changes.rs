@@ -145,8 +145,10 @@ impl Registry {
         let image = self.context.metadata.image();
         let (topic, recovered_ms) =
             (image.topic(SCHEMAS).map(|it| it.id), snapshot.log.and_then(|it| it.recovered_ms));
+        // An unmarked clone keeps its original's timeline until the operator resumes its archiving.
+        let has_forked = image.timelines().fork().is_some();
         let lineage = format!(
-            "{} {} {}",
+            "{} {} {} {has_forked}",
             image.timeline().unwrap_or_default(),
             topic.unwrap_or_default(),
             recovered_ms.unwrap_or(0)
@@ -154,6 +156,7 @@ impl Registry {
         History {
             lineage: XxHash3_64::oneshot(lineage.as_bytes()),
             was_recovered: recovered_ms.is_some()
+                || has_forked
                 || image.deleted_topic(SCHEMAS).is_some()
                 || image.recovered_from().is_some()
                 || !image.timelines().earlier().is_empty(),
