@@ -30,6 +30,8 @@ pub enum Part {
     Pipeline,
     /// A trickle of records that must expire neither early nor late
     Expiry,
+    /// Schemas are registered, looked up and deleted, and no id may get a second meaning
+    Registry,
     /// One client that writes plain, compacted and transactional records, and knows each of them
     Topics,
     /// Two share groups on the topics of `topics`
@@ -209,7 +211,9 @@ impl Part {
             ConsumerGroups | Streams | Pipeline | Jobs | Standby | Link | EmptyMounts => 0.14,
             ClassicGroups | Shares | Restores | ReplicaReads | StoreFaults | WrongClocks
             | FiniteResources => 0.2,
-            Records | Table | Transactions | Topics | Archive | Policies | DateJumps | Upgrade => 0.3,
+            Records | Table | Transactions | Registry | Topics | Archive | Policies | DateJumps | Upgrade => {
+                0.3
+            }
             Sorting => 0.7,
             _ => 0.4,
         }

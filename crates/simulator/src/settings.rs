@@ -13,6 +13,9 @@ use crate::store::KEEP_DELETED;
 pub const RETENTION_CHECK: Duration = Duration::from_secs(20);
 pub const ERASE_WITHIN: Duration = Duration::from_mins(8);
 
+/// The variable that enables the schema registry.
+pub const REGISTRY: &str = "CHRONIK_SCHEMA_REGISTRY_ENABLED";
+
 /// The settings in which clusters differ.
 #[derive(Clone, Debug)]
 pub struct Settings {

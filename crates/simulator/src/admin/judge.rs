@@ -116,7 +116,7 @@ impl Rules {
             (_, Some((name, wanted))) => {
                 name == field && value.as_str().is_some_and(|it| it.contains(wanted))
             }
-            _ if value.is_number() => false,
+            _ if value.is_number() => marker.strip_suffix(">0") == Some(field) && *value != 0,
             (Some(prefix), _) => field.starts_with(prefix),
             _ => *marker == field,
         })
@@ -299,6 +299,14 @@ mod tests {
         assert_eq!(short("unavailable", json!([]), false), None);
         assert_eq!(short("missing_nodes", json!([2]), false), Some(Verdict::Partial));
         assert_eq!(short("missing_nodes", json!([2]), true), None);
+    }
+
+    #[test]
+    fn a_count_is_a_marker_only_if_it_is_declared_and_positive() {
+        let is_marker = |marker, count: u8| {
+            Rules { ignore: vec![], only: vec![], markers: vec![marker] }.is_marker("unknown", &count.into())
+        };
+        assert!(is_marker("unknown>0", 1) && !is_marker("unknown>0", 0) && !is_marker("unknown", 1));
     }
 
     #[test]

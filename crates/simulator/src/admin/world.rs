@@ -10,6 +10,7 @@ use crate::clients::admin::{self, Request, Response, Route, kafka};
 use crate::clients::{Clients, Session};
 use crate::cluster::{Cluster, STEP};
 use crate::network::MachineId;
+use crate::settings::REGISTRY;
 use crate::store::SharedStore;
 use crate::trace::Trace;
 
@@ -36,7 +37,9 @@ pub struct World {
 impl World {
     /// Starts both clusters at this virtual time.
     pub fn new(seed: u64, now: Duration, trace: &Trace) -> Self {
-        let mut cluster = Cluster::new(NODES, seed, trace.clone(), Some(SharedStore::new(seed)));
+        let mut cluster = Cluster::empty(seed, trace.clone(), Some(SharedStore::new(seed)));
+        cluster.settings.variables.push((REGISTRY, true.to_string()));
+        let mut cluster = cluster.bootstrap(NODES, seed);
         let mut source = Cluster::new(3, !seed, trace.clone(), None);
         source.upgrade();
         for machine in cluster.machines.values_mut() {

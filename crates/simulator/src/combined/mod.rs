@@ -52,9 +52,11 @@ pub fn run(scenario: Scenario, trace: &Trace) -> (String, Vec<String>) {
     let mut results: Vec<_> = results.collect();
     let faults = format!("{} faults and {}", world.faults(), world.liveness);
     if findings.is_empty() && world.scenario.parts.has_any(&Sequel::PARTS) {
-        let World { scenario: Scenario { plan, parts, .. }, primary, clients, store, pipeline, .. } = world;
+        let World {
+            scenario: Scenario { plan, parts, .. }, primary, clients, store, pipeline, schemas, ..
+        } = world;
         let (stages, result) =
-            Sequel { plan, parts, cluster: primary.cluster, clients, store, pipeline, fork }.run();
+            Sequel { plan, parts, cluster: primary.cluster, clients, store, pipeline, schemas, fork }.run();
         results.extend(stages);
         findings.extend(result.err());
     }

@@ -16,7 +16,7 @@ use crate::network::MachineId;
 use crate::parts::Part::*;
 use crate::parts::{Part, Parts};
 use crate::run::Plan;
-use crate::settings::{RETENTION_CHECK, Settings};
+use crate::settings::{REGISTRY, RETENTION_CHECK, Settings};
 
 /// The longest round with faults. Within a round, only one disk loses data. After a round of this
 /// length, that disk is replaced even if it is sound.
@@ -196,6 +196,7 @@ fn settings(parts: &Parts, is_preset: bool, random: &mut StdRng) -> Settings {
     set("CHRONIK_SORT_AFTER_MS", &if parts.has(Sorting) { sort_after_ms } else { 0 });
     for part in parts.iter() {
         match part {
+            Registry => set(REGISTRY, &true),
             DiskBudget => {
                 set("CHRONIK_DISK_BYTES_PER_SECOND", &(1 << 20));
                 set("CHRONIK_DISK_REQUESTS_PER_SECOND", &random.random_range(50..200));

@@ -11,6 +11,7 @@ use super::observer;
 use super::outsiders::Outsiders;
 use super::scenario::Scenario;
 use crate::clients::archive::pipeline::{Ledger, Pipeline};
+use crate::clients::archive::schemas::Schemas;
 use crate::clients::{Clients, Session, operator, patient};
 use crate::cluster::{Cluster, STEP};
 use crate::judge::Replicas;
@@ -54,6 +55,8 @@ pub struct World {
     pub store: SharedStore,
     /// It runs only with [`Part::Pipeline`].
     pub pipeline: Pipeline,
+    /// Present with [`Part::Registry`].
+    pub schemas: Option<Schemas>,
     /// What should not have happened, in whole sentences.
     pub findings: Vec<String>,
     pub liveness: Summary,
@@ -95,6 +98,7 @@ impl World {
         let store = SharedStore::new(random.next_u64());
         let primary = Site::new(&scenario, scenario.settings.clone(), &store, trace, random.next_u64());
         let mut world = Self {
+            schemas: scenario.parts.has(Part::Registry).then(Schemas::default),
             scenario,
             trace: trace.clone(),
             clients: Clients::new(),
@@ -157,6 +161,14 @@ impl World {
         self.primary.cluster.endpoints.lock().clear();
         self.earlier_faults += self.primary.faults();
         self.primary = self.secondary.take().expect("the run has a second cluster");
+    }
+
+    /// Checks the registry of a promoted cluster, which begins a new history.
+    pub fn audit_promoted_registry(&mut self) -> Result<(), String> {
+        let Some(schemas) = self.schemas.as_ref().map(Schemas::fork) else { return Ok(()) };
+        let site = self.secondary.as_mut().unwrap_or(&mut self.primary);
+        let session = self.clients.session_in(&mut site.cluster, "promoted".into());
+        self.wait_for(schemas.audit(session))
     }
 
     pub fn has(&self, part: Part) -> bool {

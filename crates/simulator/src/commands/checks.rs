@@ -5,15 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_admin_types::ErrorCode::NothingDeleted;
 use chronik_admin_types::OperationView;
 use chronik_admin_types::v1::{
-    DiscardCause, DiscardFilter, ErasureState, GroupPause, LeadershipMove, OffsetChange, OffsetsReport,
-    PromoteLinkedRequest, PromotionReport, QuotaEntity, RedeliverLettersRequest, RedeliverOffsetsRequest,
-    RedeliverRequest, ResetOffsetsRequest, Role, TopicErasures, UndeleteTopicRequest, UpdateLinkRequest,
+    AlterSubjectRequest, DiscardCause, DiscardFilter, ErasureState, GroupPause, LeadershipMove, OffsetChange,
+    OffsetsReport, PromoteLinkedRequest, PromotionReport, QuotaEntity, RedeliverLettersRequest,
+    RedeliverOffsetsRequest, RedeliverRequest, ResetOffsetsRequest, Role, SubjectSummary, TopicErasures,
+    UndeleteTopicRequest, UpdateLinkRequest,
 };
 use chronik_broker::Node;
 use chronik_kafka::Backend;
 use chronik_metadata::MetadataImage;
 use chronik_metadata::link::Link;
 use chronik_node::base::caller::Caller;
+use chronik_node::base::errors::ServiceError;
 
 use super::{Queries, Verdict};
 
@@ -51,6 +53,20 @@ pub fn erases(image: &MetadataImage, response: &TopicErasures) -> bool {
         let erasure = tombstone.and_then(|it| it.erasure.as_ref());
         erasure.is_some_and(|it| it.is_finished || topic.state != ErasureState::Erased)
     })
+}
+
+/// A subject of the schema registry, even if it is soft-deleted.
+pub async fn subject(node: &Node, name: &str) -> Result<Option<SubjectSummary>, ServiceError> {
+    let filter = serde_json::from_value(serde_json::json!({"prefix": name, "deleted": true}));
+    let list = node.registry.list_subjects(filter.expect("the filter is valid"), &admin()).await?;
+    Ok(list.subjects.into_iter().find(|it| it.subject == name))
+}
+
+/// Whether a subject has the level and the mode of a request. A deletion removes both.
+pub async fn has_subject_settings(node: &Node, request: &AlterSubjectRequest) -> Verdict {
+    let found = subject(node, request.subject.as_ref()?).await.ok()?.filter(|it| !it.deleted)?;
+    let has = |wanted: &Option<String>, value| wanted.as_ref().is_none_or(|wanted| *wanted == value);
+    Some(has(&request.compatibility, found.compatibility) && has(&request.mode, found.mode))
 }
 
 pub fn leads(node: &Node, change: &LeadershipMove) -> Verdict {

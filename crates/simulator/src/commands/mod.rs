@@ -28,6 +28,8 @@ enum Subject {
     Topic(String),
     Group(String),
     Link(String),
+    /// A subject of the schema registry.
+    Schemas(String),
 }
 
 /// The commands on one subject.
@@ -148,13 +150,14 @@ mod tests {
 
     #[test]
     fn no_client_bypasses_the_table() {
-        const SERVICES: [&str; 9] = [
+        const SERVICES: [&str; 10] = [
             "access",
             "archive",
             "consumer_groups",
             "links",
             "placement",
             "record_access",
+            "registry",
             "topic_changes",
             "transactions",
             "undo",

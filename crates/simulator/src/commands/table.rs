@@ -254,6 +254,29 @@ commands! { |node, caller, consequences, response|
         is_complete: Some(!response.released.iter().any(|id| node.image().holds_transactional_id(id))),
     }
 
+    register_schema(request: RegisterSchemaRequest) -> SchemaChange {
+        runs: node.registry.register(request, caller, consequences),
+        subject: Subject::Schemas(request.subject.clone()),
+        succeeds: !request.dry_run,
+        is_complete: checks::subject(node, &request.subject).await.ok().map(|found| {
+            found.is_some_and(|it| !it.deleted && Some(it.version) >= response.version)
+        }),
+    }
+    delete_schema(request: DeleteSchemaRequest) -> SchemaChange {
+        runs: node.registry.delete(request, caller, consequences),
+        subject: Subject::Schemas(request.subject.clone()),
+        succeeds: !request.dry_run,
+        is_complete: checks::subject(node, &request.subject).await.ok().and_then(|found| {
+            request.version.is_none().then(|| found.is_none_or(|it| it.deleted && !request.permanent))
+        }),
+    }
+    alter_subject(request: AlterSubjectRequest) -> SchemaChange {
+        runs: node.registry.alter(request, caller, consequences),
+        subject: request.subject.clone().map_or(Subject::Cluster, Subject::Schemas),
+        succeeds: !request.dry_run,
+        is_complete: checks::has_subject_settings(node, request).await,
+    }
+
     restore(request: RestoreRequest, by: Caller) -> RestoreResult {
         runs: node.archive.clone().restore(request, &by, consequences),
         subject: Subject::Cluster,

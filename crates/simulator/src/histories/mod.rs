@@ -22,6 +22,7 @@ use crate::machine::Machine;
 use crate::network::MachineId;
 use crate::parts::Part;
 use crate::run::{Plan, processor_time};
+use crate::settings::REGISTRY;
 use crate::snapshots;
 use crate::store::KEEP_DELETED;
 use crate::system::date_ms;
@@ -109,6 +110,9 @@ impl Scenario {
     fn run(&mut self, nodes: MachineId, mut method: Method, mut rolls_back: bool) -> Result<(), String> {
         self.bootstrap(Production, nodes);
         self.world.call(Production, Pipeline::create_topics)?;
+        if let Some(schemas) = self.world.site(Production).schemas.clone() {
+            self.world.call(Production, |session| schemas.prepare(session))?;
+        }
         self.world.start_pipeline(Production);
         self.world.pass(3..6)?;
         self.checkpoint()?;
@@ -199,6 +203,9 @@ impl Scenario {
             snapshots::mark(&mut copy, SnapshotUse::Clone)?;
         }
         self.world.add(SiteId::Clone, copy);
+        if let Some(schemas) = &mut self.world.site(SiteId::Clone).schemas {
+            schemas.original = (method == Method::Unmarked).then(|| self.timeline.clone());
+        }
         activity::note(Part::Clones);
         self.world.start_faults(SiteId::Clone);
         self.continue_pipeline(SiteId::Clone, ledger, method)?;
@@ -397,8 +404,10 @@ impl Scenario {
 
     fn bootstrap(&mut self, id: SiteId, nodes: MachineId) {
         let world = &mut self.world;
-        let mut cluster =
-            Cluster::new(nodes, world.random.next_u64(), world.trace.clone(), Some(world.store.clone()));
+        let seed = world.random.next_u64();
+        let mut cluster = Cluster::empty(seed, world.trace.clone(), Some(world.store.clone()));
+        cluster.settings.variables.push((REGISTRY, world.schemas.is_some().to_string()));
+        let mut cluster = cluster.bootstrap(nodes, seed);
         cluster.destroy();
         for machine in cluster.machines.values_mut() {
             configure(machine);

@@ -8,6 +8,7 @@ use super::world::World;
 use super::{Fork, Method, Scenario};
 use crate::clients::Clients;
 use crate::clients::archive::pipeline::Pipeline;
+use crate::clients::archive::schemas::Schemas;
 use crate::cluster::Cluster;
 use crate::parts::{Part, Parts};
 use crate::run::Plan;
@@ -21,6 +22,7 @@ pub struct Sequel {
     pub clients: Clients,
     pub store: SharedStore,
     pub pipeline: Pipeline,
+    pub schemas: Option<Schemas>,
     /// The staggered snapshots to which the cluster is rolled back.
     pub fork: Option<Fork>,
 }
@@ -31,12 +33,14 @@ impl Sequel {
 
     /// Returns the stages that have begun, and the first finding.
     pub fn run(self) -> (Vec<String>, Result<(), String>) {
-        let Self { plan, parts, cluster, clients, store, pipeline, fork } = self;
+        let Self { plan, parts, cluster, clients, store, pipeline, schemas, fork } = self;
         // Those of the liveness rounds still write.
         clients.stop();
         let mut world = World::new(plan, &cluster.trace);
         (world.clients, world.store, world.parts) = (clients, store, Some(parts.clone()));
+        world.schemas.clone_from(&schemas);
         world.add(Production, cluster);
+        world.site(Production).schemas = schemas;
         world.site(Production).pipeline = pipeline;
         let mut scenario = Scenario::new(world);
         let result = scenario.continue_with(&parts, fork);

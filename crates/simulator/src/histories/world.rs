@@ -11,6 +11,7 @@ use tokio::task::JoinHandle;
 use super::Original;
 use super::owners::Owners;
 use crate::clients::archive::pipeline::{Ledger, Pipeline};
+use crate::clients::archive::schemas::Schemas;
 use crate::clients::{Clients, Session};
 use crate::cluster::{Cluster, STEP};
 use crate::nemesis::{Fault, Nemesis};
@@ -43,6 +44,8 @@ pub enum SiteId {
 pub struct Site {
     pub cluster: Cluster,
     pub pipeline: Pipeline,
+    /// The clients of the schema registry, which work and are audited with the pipeline.
+    pub schemas: Option<Schemas>,
     /// The pipeline's task, while it runs.
     task: Option<JoinHandle<Result<(), String>>>,
     nemesis: Option<Nemesis>,
@@ -58,6 +61,8 @@ pub struct World {
     /// The parts whose faults occur; `None`: all faults do.
     pub parts: Option<Parts>,
     pub clients: Clients,
+    /// The clients of the first history; `None` if the clusters have no schema registry.
+    pub schemas: Option<Schemas>,
     sites: BTreeMap<SiteId, Site>,
     owners: Owners,
     histories: u64,
@@ -74,6 +79,7 @@ impl World {
             faults_every: plan.faults_every,
             parts: None,
             clients: Clients::new(),
+            schemas: Some(Schemas::default()),
             sites: BTreeMap::new(),
             owners: Owners::default(),
             histories: 0,
@@ -92,7 +98,8 @@ impl World {
     pub fn add(&mut self, id: SiteId, mut cluster: Cluster) {
         cluster.now = self.now();
         let pipeline = Pipeline::new(0, Ledger::default());
-        self.sites.insert(id, Site { cluster, pipeline, task: None, nemesis: None });
+        let schemas = self.schemas.as_ref().map(Schemas::fork);
+        self.sites.insert(id, Site { cluster, pipeline, schemas, task: None, nemesis: None });
         self.power_on(id);
     }
 
@@ -154,8 +161,15 @@ impl World {
     }
 
     pub fn start_pipeline(&mut self, id: SiteId) {
-        let pipeline = self.site(id).pipeline.clone();
-        self.site(id).task = Some(self.spawn(id, |session| pipeline.run(session)));
+        let (pipeline, schemas) = (self.site(id).pipeline.clone(), self.site(id).schemas.clone());
+        let application = async move |mut session: Session| {
+            let Some(schemas) = schemas else { return pipeline.run(session).await };
+            tokio::select! {
+                Err(finding) = schemas.work(session.fork()) => Err(finding),
+                result = pipeline.run(session) => result,
+            }
+        };
+        self.site(id).task = Some(self.spawn(id, application));
     }
 
     /// Lets the application run on unchecked, because its cluster is about to reject it.
@@ -174,7 +188,8 @@ impl World {
 
     pub fn audit(&mut self, id: SiteId) -> Result<(), String> {
         let pipeline = self.site(id).pipeline.clone();
-        self.call(id, |session| pipeline.audit(session))
+        self.call(id, |session| pipeline.audit(session))?;
+        self.site(id).schemas.clone().map_or(Ok(()), |it| self.call(id, |session| it.audit(session)))
     }
 
     /// Runs a client of a cluster to its end.

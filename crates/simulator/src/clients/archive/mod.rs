@@ -17,6 +17,7 @@ mod model;
 pub mod pipeline;
 mod queues;
 mod requests;
+pub mod schemas;
 mod sweep;
 
 use std::collections::{BTreeMap, BTreeSet};

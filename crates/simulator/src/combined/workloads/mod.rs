@@ -4,6 +4,7 @@ mod expiry;
 mod groups;
 mod pipeline;
 mod records;
+mod registry;
 mod topics;
 
 use tokio::task::JoinHandle;
@@ -56,6 +57,9 @@ pub fn start(world: &mut World) -> Result<Vec<Box<dyn Workload>>, String> {
     }
     if world.has(Part::Expiry) {
         all.push(Box::new(expiry::Expiry::start(world)));
+    }
+    if let Some(schemas) = world.schemas.clone() {
+        all.push(Box::new(registry::Registry::start(world, schemas)));
     }
     Ok(all)
 }

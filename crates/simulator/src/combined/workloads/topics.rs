@@ -100,6 +100,9 @@ impl Topics {
             } else if world.has(Part::Link) && !is_over {
                 world.fail_over();
             }
+            if world.scenario.parts.has_any(&[Part::Standby, Part::Link]) {
+                world.audit_promoted_registry()?;
+            }
             if is_over || !world.scenario.parts.has_any(&[Part::Standby, Part::Link]) {
                 break;
             }
