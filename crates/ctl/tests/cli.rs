@@ -70,7 +70,8 @@ const NOT_CHANGING: &str = "\
     debug bundle, demo, diff, doctor, events, export, group describe, group discarded, group list, health, \
     key describe, key list, link describe, \
     link list, link verify, node can-stop, node describe, node list, operation list, operation show, \
-    operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, status, \
+    operation watch, partition describe, partition list, quota list, raft describe, raft list, restart-plan, \
+    schema check, schema diff, schema list, schema show, schema usage, status, \
     top, topic clients, topic consume, topic describe, topic list, topic search, traffic, transaction list, user list, \
     user describe, version, why";
 

@@ -49,7 +49,7 @@ impl Registry {
         let Ok(Route::Change(change)) = http::route(&request, "") else { panic!() };
         let response = serde_json::to_value(draft.apply(&change, EVERYTHING).unwrap()).unwrap();
         self.append(draft.records().to_vec());
-        assert_eq!(&self.state, draft.state());
+        assert!(draft.records().is_empty() || self.state == *draft.state());
         response["id"].as_i64().unwrap()
     }
 

@@ -31,7 +31,7 @@ fn records_have_the_format_of_confluent() {
         .map(|(_, record)| text(&record.key) + " " + &text(record.value.as_ref().unwrap()))
         .collect();
     let expected = [
-        r#"{"keytype":"CHRONIK_COUNTER","subject":null,"magic":0} {"last":1,"floor":0}"#,
+        r#"{"keytype":"CHRONIK_COUNTER","subject":null,"magic":0} {"last":1,"floor":0,"lineage":null,"lead":0}"#,
         r#"{"keytype":"SCHEMA","subject":"s","version":1,"magic":1} {"subject":"s","version":1,"id":1,"schemaType":"JSON","schema":"{}","deleted":false}"#,
         r#"{"keytype":"CONFIG","subject":null,"magic":0} {"compatibilityLevel":"FULL"}"#,
         r#"{"keytype":"MODE","subject":"t","magic":0} {"mode":"READONLY"}"#,

@@ -151,7 +151,7 @@ fn security(facts: &Facts) -> Vec<Finding> {
     let acls = count(&facts.acls).map(|count| {
         Finding::new(
             Verdict::Note,
-            format!("a link copies no ACLs for the cluster; this Kafka has {count} ACLs in all"),
+            format!("a link copies no ACLs for the cluster; this Kafka has {count} in all"),
         )
         .instead("enable [acl], and recreate those that link describe lists as not copied")
     });

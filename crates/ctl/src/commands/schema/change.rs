@@ -12,7 +12,7 @@ use chronik_util::screen::{hanging, line, width};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Args, value_parser};
 
-use super::{ScanArgs, SourceArgs, nested};
+use super::shared::{ScanArgs, SourceArgs, nested};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::preview::DRY_RUN;

@@ -16,7 +16,7 @@ use clap::{Args, ValueHint, value_parser};
 use serde::Serialize;
 use similar::TextDiff;
 
-use super::{ScanArgs, nested};
+use super::shared::{ScanArgs, nested};
 use crate::support::call::{Call, help_end};
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, facts, number, prose, render, text, wrapped};
