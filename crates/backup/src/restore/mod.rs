@@ -53,9 +53,9 @@ const AT_ONCE: usize = 16;
 const INCOMPLETE: &str = "the archive is incomplete";
 /// The obstacle, in a dry run, of a topic whose partitions all have corrupt records.
 const WOULD_WAIT: &str = "it would wait at a gap in the archive";
-const SCHEMAS_NOTE: &str = "the schemas in _schemas are restored to their newest state; chronikctl schema usage TOPIC \
-                            reports records whose schemas are missing. To get back schemas that were deleted \
-                            permanently since, restore _schemas alone to that time first";
+const SCHEMAS_NOTE: &str = "unless it was restored before, _schemas is restored to its newest state. chronikctl schema \
+                            usage TOPIC reports records whose schemas are missing. To get back schemas that were deleted \
+                            permanently since, first run this command for _schemas alone";
 const NO_HISTORY: &str = "the archive has no objects in tail/ and index/, so the newest records of any partition may be missing; \
                           check that the bucket is a complete copy, and has no lifecycle rule that deletes them";
 

@@ -179,10 +179,11 @@ impl Encoder {
             }
             if let Some(registry) =
                 self.decoder.registry.as_ref().filter(|it| it.is_implicit() && local.is_none())
+                && field == Field::Value
                 && registry.has_subject(subject.clone()).await == Some(true)
             {
                 bail!(
-                    "subject {subject} is soft-deleted; pass {flag}schema-id, or --raw to write the bytes as they are"
+                    "subject {subject} is soft-deleted; pass --schema-id, or --raw to write the bytes as they are"
                 );
             }
             if local.is_some() && named.prefix == Some(Prefix::Confluent) {

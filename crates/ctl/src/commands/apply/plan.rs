@@ -325,7 +325,8 @@ impl Plan {
             self.blockers.push(file.at_schema(index, format!("subject {subject}: {problem}")));
         }
         let deletions = schemas::unlisted(wanted, verdicts, found).into_iter().map(|(subject, version)| {
-            Change::new(Action::Delete, Step::DeleteSchema(subject.clone(), version), Vec::new())
+            let values = vec![value("deletion", Some("soft"), None)];
+            Change::new(Action::Delete, Step::DeleteSchema(subject.clone(), version), values)
         });
         if prune { &mut self.changes } else { &mut self.unlisted }.extend(deletions);
         self.changes.sort_by_key(Change::phase);
