@@ -6,6 +6,7 @@ import re
 import cluster as clusters
 import pytest
 import test_policy
+from builtin_registry import RegistryNode
 from cluster import REPOSITORY, until
 from confluent_kafka import Producer
 
@@ -159,6 +160,14 @@ def unclean_recovery(script):
         script.needs_yes("recover --lost 3 --accept-loss")
 
 
+def schema_deletion(script):
+    with clusters.Cluster(1, RegistryNode, SETTINGS) as cluster:
+        cluster.nodes[0].registry.register("orders-value", '"int"')
+        script = Script(cluster, script.hazard, script.directory)
+        until(lambda: any(entry["action"] == "schema.register" for entry in script.audit()), "the registration is audited")
+        script.needs_yes("schema delete orders-value --permanent")
+
+
 def exposure(script):
     with clusters.Cluster(1, settings=SETTINGS | {"acl": {"enabled": True, "super_users": ["User:ANONYMOUS"]}}) as source:
         script.needs_yes(f"link create old --bootstrap {source.bootstrap} --accept-exposure")
@@ -196,6 +205,7 @@ CASES = {
         fewer_replicas,
         record_deletion,
         topic_deletion,
+        schema_deletion,
         offset_reset,
         offset_deletion,
         transaction_abort,

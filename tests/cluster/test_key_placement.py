@@ -106,9 +106,15 @@ def test_few_keys_stop_the_command_only_if_a_kafka_client_has_written_them(clust
 
 def test_through_a_node_that_recognises_no_partitioner_keys_are_placed_as_by_java_with_a_warning(cluster, topic):
     class OlderNode(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.forward(self.path.replace("/schemas/status", "/unknown"), None)
+
         def do_POST(self):
             body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-            response = Caller(cluster.nodes[0]).send("POST", self.path.replace("/partitioning", "/unknown"), body)
+            self.forward(self.path.replace("/partitioning", "/unknown"), body)
+
+        def forward(self, path, body):
+            response = Caller(cluster.nodes[0]).send(self.command, path, body)
             self.send_response(response.status)
             self.send_header("Content-Type", response.headers["Content-Type"])
             self.end_headers()

@@ -73,6 +73,8 @@ QUESTIONS = {
     "rebalance": "",
     "remove-node": "1",
     "restore": "orders",
+    "schema alter": "orders-value --compatibility FULL",
+    "schema register": "orders-value -f order.avsc",
     "topic alter": "orders --partitions 2",
     "topic create": "new",
     "topic delete": "orders",
@@ -115,6 +117,7 @@ CASES = [
     Case("link promote", "orders --dry-run"),
     Case("link reattach", "old orders --dry-run"),
     Case("recover", "--lost 2"),
+    Case("schema delete", "orders-value --dry-run"),
     Case("transaction abort", "payments --dry-run"),
     Case("undo", "1-5f3a9c20-17"),
     Case("debug bundle", ""),
@@ -128,6 +131,8 @@ CASES = [
     Case("operation watch", "1", ".", 141, "continues in the background"),
     Case("operation watch", "1", ".", 141, "continues in the background", is_server=True),
     Case("remove-node", "1 --force", QUESTION, report="nothing was changed", is_on_terminal=True, is_server=True),
+    Case("schema check", "orders-value -f order.avsc"),
+    Case("schema diff", "orders-value -f order.avsc"),
     Case("topic consume", "orders --follow", "first", 0),
     Case("topic search", "orders --text first --follow", "first", 0, "1 record"),
 ]
@@ -318,6 +323,7 @@ def site(tmp_path_factory):
         site.ctl("topic produce orders", "first\nsecond\n")
         site.ctl("group reset-offsets readers --topic orders --to-earliest --yes")
         (site.folder / "topics.yaml").write_text("topics: [{name: applied}]\n")
+        (site.folder / "order.avsc").write_text('"int"')
         (site.folder / "never-ready").write_text("#!/bin/sh\nexec sleep 600\n")
         (site.folder / "never-ready").chmod(0o755)
         operation = json.loads(site.ctl("rebalance --dry-run -o json"))["operation"] | {"operation_id": 1, "state": "moving"}

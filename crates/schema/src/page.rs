@@ -37,7 +37,7 @@ type Turn = Vec<(usize, Result<Decoded, Undecoded>)>;
 /// Records of one topic. They are decoded fastest in the order of their indexes.
 pub struct Page<'a> {
     pub(crate) decoder: Option<&'a Decoder>,
-    topic: &'a str,
+    pub(crate) topic: &'a str,
     records: Vec<RawRecord<'a>>,
     /// The last turn for each purpose and field.
     turns: [[Turn; 2]; 2],

@@ -61,14 +61,22 @@ impl fmt::Display for Query {
 
 async fn is_undecodable(page: &mut Page<'_>, index: usize) -> Result<bool, NotCompared> {
     let RawRecord { value, headers, .. } = page.record(index);
-    if page.decoder.is_none() {
+    let without_schemas = || {
         let Some(value) = value.filter(|value| json_in(value).is_none()) else { return Ok(false) };
-        return require_no_schema(value, headers).map(|()| true);
-    }
+        require_no_schema(value, headers).map(|()| true)
+    };
+    let Some(decoder) = page.decoder else { return without_schemas() };
     let mut outcome = Ok(false);
     let (of_key, of_value) = page.decode(index).await;
     // Plain keys are usual beside values that have a schema, so only a value needs one.
     if value.is_some() && of_value.is_none() {
+        // The user has not chosen the cluster's own registry, so it may not be the one of this topic.
+        let own = decoder.registry.as_ref().filter(|registry| registry.is_implicit());
+        if let Some(registry) = own
+            && registry.has_subject(crate::Field::Value.subject(page.topic)).await != Some(true)
+        {
+            return without_schemas();
+        }
         return Ok(true);
     }
     for decoding in [of_key, of_value].into_iter().flatten() {
