@@ -204,7 +204,9 @@ impl Scenario {
         }
         self.world.add(SiteId::Clone, copy);
         if let Some(schemas) = &mut self.world.site(SiteId::Clone).schemas {
-            schemas.original = (method == Method::Unmarked).then(|| self.timeline.clone());
+            // While its original is off, a clone equals a rollback, and cannot learn that it is a copy.
+            schemas.original =
+                (method == Method::Unmarked && !is_original_off).then(|| self.timeline.clone());
         }
         activity::note(Part::Clones);
         self.world.start_faults(SiteId::Clone);
