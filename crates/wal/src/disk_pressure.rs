@@ -209,6 +209,15 @@ pub fn free(disk: &dyn Disk, dir: &Path) -> io::Result<u64> {
     disk.space(dir).map(|space| space.free)
 }
 
+/// Rejects a file system that reports no size. It would always count as full.
+pub fn require_size(disk: &dyn Disk, dir: &Path) -> io::Result<()> {
+    if disk.space(dir).is_ok_and(|space| space.total == 0 && space.free == 0) {
+        let cause = "its file system reports no size, as ramfs does, so the node cannot keep a reserve. Use another one";
+        return Err(io::Error::new(io::ErrorKind::Unsupported, cause));
+    }
+    Ok(())
+}
+
 /// Returns the size of WAL files in `dir` if `wanted` bytes are configured: less on a small disk.
 pub fn file_size(disk: &dyn Disk, dir: &Path, wanted: u64) -> u64 {
     disk.space(dir).map_or(wanted, |space| wanted.min(space.total / FILES_ON_DISK))

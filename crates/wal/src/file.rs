@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use parking_lot::RwLock;
 
+use super::WalError;
 use super::disk::{Access, Buffer, Disk, DiskFile};
 use super::pages::{read_up_to, settle};
 
@@ -333,7 +334,7 @@ impl WalFile {
     }
 
     /// Makes the next read come from the disk, not from the page cache: see [`settle`].
-    pub fn settle(&self) -> io::Result<()> {
+    pub fn settle(&self) -> Result<(), WalError> {
         settle(&*self.disk, &self.path)
     }
 

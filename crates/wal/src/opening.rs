@@ -64,6 +64,7 @@ impl Wal {
     pub fn read(dir: &Path, mut options: Options) -> Result<(Self, Recovered), WalError> {
         let disk = options.disk.clone();
         disk.create_dir(dir).map_err(WalError::io("create", dir))?;
+        disk_pressure::require_size(&*disk, dir).map_err(WalError::io("use", dir))?;
         options.file_size = disk_pressure::file_size(&*disk, dir, options.file_size);
         let size = options.clamped_file_size();
         let lock = lock(&*disk, dir)?;

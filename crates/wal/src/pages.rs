@@ -6,6 +6,7 @@
 use std::io;
 use std::path::Path;
 
+use super::WalError;
 use super::disk::{Access, Disk, DiskFile, is_unreadable};
 use super::file::PAGE;
 
@@ -18,12 +19,12 @@ const UNREADABLE: u8 = 0xeb;
 ///
 /// After a failed fsync Linux considers the pages written, and the next fsync succeeds (Rebello and others, "Can
 /// Applications Recover from fsync Failures?", USENIX ATC 2020). So what is read from the page cache may be on no disk.
-pub fn settle(disk: &dyn Disk, path: &Path) -> io::Result<()> {
-    let file = disk.open(path, Access::Read)?;
+pub fn settle(disk: &dyn Disk, path: &Path) -> Result<(), WalError> {
+    let file = disk.open(path, Access::Read).map_err(WalError::io("open", path))?;
     // The first sync may report an earlier failure, once. Recovery determines what was lost by what is on the
     // disk.
-    file.sync_all().or_else(|_| file.sync_all())?;
-    file.drop_cache()
+    file.sync_all().or_else(|_| file.sync_all()).map_err(WalError::io("sync", path))?;
+    file.drop_cache().map_err(WalError::io("drop the cached pages (fadvise) of", path))
 }
 
 /// Reads at most `buf.len()` bytes from `offset`, fewer only at the end of the file. Returns their number, and the end

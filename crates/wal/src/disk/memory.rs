@@ -30,6 +30,10 @@ pub struct MemoryDisk {
     direct_alignment: Arc<Mutex<DirectAlignment>>,
     direct_read_bytes: Arc<AtomicU64>,
     mounts: Arc<Mutex<Mounts>>,
+    /// Whether its size and its free space are reported as 0.
+    pub(crate) reports_no_size: Arc<AtomicBool>,
+    /// Whether [`DiskFile::drop_cache`] fails.
+    pub(crate) keeps_cache: Arc<AtomicBool>,
 }
 
 /// See [`MemoryDisk::set_direct_alignment`].
@@ -170,6 +174,9 @@ impl MemoryDisk {
 
     fn space_at(&self, path: &Path) -> DiskSpace {
         let (volume, fault) = self.mounts.lock().volume_of(path);
+        if self.reports_no_size.load(Ordering::Relaxed) {
+            return DiskSpace { free: 0, total: 0, volume };
+        }
         let free = if fault == Some(VolumeFault::Full) { 0 } else { self.free_space().unwrap_or(u64::MAX) };
         DiskSpace { free, total: u64::MAX, volume }
     }
@@ -455,6 +462,9 @@ impl DiskFile for MemoryFile {
     }
 
     fn drop_cache(&self) -> io::Result<()> {
+        if self.disk.keeps_cache.load(Ordering::Relaxed) {
+            return Err(io::ErrorKind::Unsupported.into());
+        }
         self.content.lock().drop_cache();
         Ok(())
     }

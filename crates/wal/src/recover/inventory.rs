@@ -48,8 +48,7 @@ impl<'a> Inventory<'a> {
             (numbers(dir, "")?, numbers(&dir.join(ASIDE), "")?, numbers(dir, ".new")?);
         if let Some(newest) = files.last() {
             // Each older file was sealed, and synced whole, before the next one began.
-            let path = dir.join(file_name(*newest));
-            settle(&**disk, &path).map_err(WalError::io("sync", &path))?;
+            settle(&**disk, &dir.join(file_name(*newest)))?;
         }
         let listing = Listing::read(&**disk, dir)?;
         let is_listed = |name: Name| matches!(listing.records.get(&name.number), Some(Record::Segment(it)) if it.name() == name);

@@ -89,7 +89,7 @@ impl<'a> Source<'a> {
     /// Makes the next read come from the disk, not from the page cache.
     pub fn forget(&mut self) -> Result<(), WalError> {
         self.window.clear();
-        self.file.settle().map_err(WalError::io("sync", &self.file.path))
+        self.file.settle()
     }
 
     /// `len` bytes (at most a buffer) at `offset`; fewer, or none, at the end of the file.

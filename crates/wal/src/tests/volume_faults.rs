@@ -1,6 +1,7 @@
 //! A fault of a whole volume is reported as such, and damages no log.
 
 use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
@@ -188,4 +189,26 @@ fn dead_wal_files_are_deleted_although_a_dead_segment_cannot_be() {
     node.churn();
     assert!(node.wal.retry_failed_reclaim().is_err());
     assert_eq!(node.wal.stats().files, 1);
+}
+
+fn open_on(disk: &MemoryDisk) -> Result<(), String> {
+    let options = Options { disk: Arc::new(disk.clone()), threads: Threads::None, ..tiny() };
+    Wal::open(Path::new(WAL), options).map(drop).map_err(|error| error.to_string())
+}
+
+#[test]
+fn a_file_system_without_a_size_is_not_reported_as_full() {
+    let disk = MemoryDisk::default();
+    disk.reports_no_size.store(true, Relaxed);
+    let error = open_on(&disk).unwrap_err();
+    assert!(error.contains("cannot use /wal: its file system reports no size"), "{error}");
+}
+
+#[test]
+fn a_start_that_cannot_bypass_the_page_cache_fails_and_names_the_call() {
+    let disk = MemoryDisk::default();
+    open_on(&disk).unwrap();
+    disk.keeps_cache.store(true, Relaxed);
+    let error = open_on(&disk).unwrap_err();
+    assert!(error.contains("cannot drop the cached pages (fadvise) of /wal/"), "{error}");
 }

@@ -73,11 +73,16 @@ impl SegmentDir {
 
 /// Marks `segment_dir` as belonging to the WAL in `dir`.
 pub fn claim(options: &Options, dir: &Path, segment_dir: &Path) -> Result<(), WalError> {
-    let id = format!("{:032x}\n", u128::from_le_bytes((options.salt)()));
+    let id = random_id(&*options.salt);
     for file in [segment_dir.join(ID_FILE), dir.join(ID_FILE)] {
         options.disk.replace_file(&file, id.as_bytes()).map_err(WalError::io("write", &file))?;
     }
     Ok(())
+}
+
+/// Returns the content of a file that identifies a volume.
+pub(super) fn random_id(salt: &dyn Fn() -> [u8; 16]) -> String {
+    format!("{:032x}\n", u128::from_le_bytes(salt()))
 }
 
 fn has_segments(disk: &dyn Disk, dir: &Path) -> Result<bool, WalError> {

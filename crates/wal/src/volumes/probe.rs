@@ -70,7 +70,7 @@ impl Probes {
     /// Returns the probes, if the segments have a volume of their own.
     pub fn start(shared: &Arc<Shared>) -> io::Result<Option<Self>> {
         let Some(volume) = shared.segment_volume.clone() else { return Ok(None) };
-        volume.identify(&shared.dir)?;
+        volume.identify(&shared.dir, &*shared.options.salt)?;
         let (read, written, audited) = (volume.clone(), volume.clone(), shared.clone());
         let (threads, mut audit) = (shared.options.threads, Audit::new(VolumeKind::Segments));
         let reads = Probe::new(threads, READ_INTERVAL, move || {

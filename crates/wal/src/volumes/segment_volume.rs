@@ -13,7 +13,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rustix::io::Errno;
 
-use super::directory::ID_FILE;
+use super::directory::{ID_FILE, random_id};
 use super::operations::{Direction, Operations};
 use super::readers::Readers;
 use super::{Volume, VolumeHealth, VolumeKind, VolumeState};
@@ -23,6 +23,8 @@ use crate::{Clock, DiskSpaceLevel, Options, Threads};
 
 /// The file that the probe writes.
 const PROBE_FILE: &str = "PROBE";
+/// The file with a random content that each start writes to a volume without an [`ID_FILE`].
+const MOUNT_FILE: &str = "MOUNT_ID";
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 thread_local! {
@@ -32,9 +34,9 @@ thread_local! {
 
 /// How the volume is recognised.
 enum Identity {
-    /// By the content of its [`ID_FILE`].
-    File(Vec<u8>),
-    /// By its device. The default directory has no such file, even if it is a mount point.
+    /// By the name and the content of a file.
+    File(&'static str, Vec<u8>),
+    /// By its device number, if no such file could be written. The number may change with each mount.
     Device(u64),
 }
 
@@ -89,14 +91,31 @@ impl SegmentVolume {
         }
     }
 
-    /// Notes how to recognise the volume, which belongs to the WAL in `wal_dir`.
-    pub(super) fn identify(&self, wal_dir: &Path) -> io::Result<()> {
+    /// Records how to recognise the volume, which belongs to the WAL in `wal_dir`.
+    pub(super) fn identify(&self, wal_dir: &Path, salt: &dyn Fn() -> [u8; 16]) -> io::Result<()> {
         let identity = match self.disk.read_file(&wal_dir.join(ID_FILE))? {
-            Some(id) => Identity::File(id),
-            None => Identity::Device(self.disk.space(&self.dir)?.volume),
+            Some(id) => Identity::File(ID_FILE, id),
+            None => self.mark(random_id(salt).into_bytes())?,
         };
         self.identity.get_or_init(|| identity);
         Ok(())
+    }
+
+    /// Marks the volume of the default directory, which has no [`ID_FILE`]. A full one must not prevent the start.
+    fn mark(&self, id: Vec<u8>) -> io::Result<Identity> {
+        let (path, device) = (self.dir.join(MOUNT_FILE), self.disk.space(&self.dir)?.volume);
+        match self.disk.replace_file(&path, &id) {
+            Ok(()) if self.disk.space(&self.dir)?.volume == device => {
+                return Ok(Identity::File(MOUNT_FILE, id));
+            }
+            // The file may be in the directory under the mount point.
+            Ok(()) => {}
+            Err(error) => tracing::warn!(
+                path = %path.display(), %error,
+                "WAL: cannot mark the segment volume; restart the node if you mount that volume again"
+            ),
+        }
+        Ok(Identity::Device(device))
     }
 
     /// Does no I/O.
@@ -201,7 +220,7 @@ impl SegmentVolume {
     fn verify(&self, reads_device: bool) -> io::Result<()> {
         let is_mounted = || match self.identity.get() {
             None => Ok(true),
-            Some(Identity::File(id)) => Ok(self.read_start(ID_FILE, id.len(), reads_device)? == *id),
+            Some(Identity::File(name, id)) => Ok(self.read_start(name, id.len(), reads_device)? == *id),
             Some(Identity::Device(device)) => match self.read_start(PROBE_FILE, 1, reads_device) {
                 Err(error) if !is_absent(&error) => Err(error),
                 _ => Ok(self.disk.space(&self.dir)?.volume == *device),
@@ -272,13 +291,64 @@ mod tests {
     use std::sync::mpsc;
 
     use super::*;
-    use crate::disk::MemoryDisk;
+    use crate::disk::{MemoryDisk, VolumeFault};
 
     fn volume(stall_timeout: Duration) -> Arc<SegmentVolume> {
         let options = Options { disk: Arc::new(MemoryDisk::default()), stall_timeout, ..Options::default() };
         let volume = Arc::new(SegmentVolume::new(&options, Path::new("/")));
-        volume.identify(Path::new("/wal")).unwrap();
+        volume.identify(Path::new("/wal"), &*options.salt).unwrap();
         volume
+    }
+
+    const DEFAULT_DIR: &str = "/wal/segments";
+
+    /// Starts with a volume at the default directory.
+    fn mounted(disk: &MemoryDisk, fault: Option<VolumeFault>) -> SegmentVolume {
+        let (options, dir) =
+            (Options { disk: Arc::new(disk.clone()), ..Options::default() }, Path::new(DEFAULT_DIR));
+        disk.create_dir(dir).unwrap();
+        disk.set_volume(dir, fault);
+        let volume = SegmentVolume::new(&options, dir);
+        volume.identify(Path::new("/wal"), &*options.salt).unwrap();
+        volume
+    }
+
+    fn probed(volume: &SegmentVolume) -> VolumeState {
+        volume.probe_reads();
+        volume.probe_writes();
+        volume.health().state
+    }
+
+    #[test]
+    fn a_volume_at_the_default_directory_may_return_with_another_device_number() {
+        let (disk, dir) = (MemoryDisk::default(), Path::new(DEFAULT_DIR));
+        let (volume, device) = (mounted(&disk, None), disk.space(dir).unwrap().volume);
+        disk.set_volume(dir, Some(VolumeFault::Unmounted));
+        assert_eq!(probed(&volume), VolumeState::Unmounted);
+        disk.set_volume(Path::new("/other"), None);
+        disk.set_volume(dir, None);
+        assert_ne!(disk.space(dir).unwrap().volume, device);
+        assert_eq!(probed(&volume), VolumeState::Healthy);
+    }
+
+    #[test]
+    fn an_empty_or_foreign_volume_with_the_same_device_number_is_rejected() {
+        let (disk, dir) = (MemoryDisk::default(), Path::new(DEFAULT_DIR));
+        let volume = mounted(&disk, None);
+        disk.remove_dir(dir).and_then(|()| disk.create_dir(dir)).unwrap();
+        assert_eq!(probed(&volume), VolumeState::Unmounted);
+        assert_eq!(disk.list(dir).unwrap(), [""; 0]);
+        let other = mounted(&disk, None);
+        assert_eq!((probed(&volume), probed(&other)), (VolumeState::Unmounted, VolumeState::Healthy));
+    }
+
+    #[test]
+    fn a_volume_that_cannot_be_marked_is_recognised_by_its_device_number() {
+        let disk = MemoryDisk::default();
+        let volume = mounted(&disk, Some(VolumeFault::ReadOnly));
+        assert_eq!(probed(&volume), VolumeState::ReadOnly);
+        disk.set_volume(Path::new("/other"), None);
+        assert_eq!(probed(&volume), VolumeState::Unmounted);
     }
 
     #[test]

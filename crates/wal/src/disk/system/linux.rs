@@ -30,9 +30,15 @@ pub fn bytes_read_by_thread() -> Option<u64> {
 }
 
 pub fn allocate(file: &File, size: u64) -> io::Result<()> {
-    match rustix::fs::fallocate(file, FallocateFlags::empty(), 0, size) {
-        Err(Errno::OPNOTSUPP) => file.set_len(size),
-        allocated => Ok(allocated?),
+    extend_if_unsupported(file, size, rustix::fs::fallocate(file, FallocateFlags::empty(), 0, size))
+}
+
+/// Without `fallocate` in the file system or the kernel, the file gets its length but no space.
+fn extend_if_unsupported(file: &File, size: u64, allocated: Result<(), Errno>) -> io::Result<()> {
+    match allocated {
+        Err(Errno::OPNOTSUPP | Errno::NOSYS) if file.metadata()?.len() < size => file.set_len(size),
+        Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => Ok(()),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -77,4 +83,22 @@ pub fn allocate_huge_page(map: &mut MmapMut, start: usize) -> io::Result<()> {
     rustix::thread::disable_transparent_huge_pages(false)?;
     map[start] = 1;
     Ok(rustix::thread::disable_transparent_huge_pages(were_disabled)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn without_fallocate_a_file_grows_and_never_shrinks() {
+        for unsupported in [Errno::OPNOTSUPP, Errno::NOSYS] {
+            let file = tempfile::tempfile().unwrap();
+            for size in [100, 10] {
+                extend_if_unsupported(&file, size, Err(unsupported)).unwrap();
+                assert_eq!(file.metadata().unwrap().len(), 100);
+            }
+            let error = extend_if_unsupported(&file, 200, Err(Errno::NOSPC)).unwrap_err();
+            assert_eq!(error.kind(), io::ErrorKind::StorageFull);
+        }
+    }
 }
