@@ -23,7 +23,7 @@ use super::{
     budget::{Account, Budget},
     connection::{self, Closed, Reauthentication},
     connection_stats::ConnectionStats,
-    frame::FrameReader,
+    frame::{FrameError, FrameReader},
     log_rate_limiter::LogRateLimiter,
     login::{
         self, Authenticator, LoggedIn,
@@ -276,6 +276,7 @@ impl<B: Backend> Server<B> {
         crate::vitals::closed::count(&*self.node, &stats, &closed);
         match closed {
             Closed::ByClient | Closed::Idle | Closed::Shutdown => {}
+            closed if is_health_check(&closed, stats.received_bytes()) => {}
             Closed::Malformed(Malformed::NotServed(request)) if request.is_plausible() => {
                 let (listener, api, Unsupported { version, client_id, .. }) =
                     (&*listener.name, request.api(), request);
@@ -470,6 +471,13 @@ async fn abandoned(socket: &Socket) {
     }
 }
 
+/// Whether the peer has ended the connection without sending anything but a PROXY header, which is not counted.
+fn is_health_check(closed: &Closed, received_bytes: u64) -> bool {
+    let (Closed::Frame(FrameError::Io(error)) | Closed::Handshake(error)) = closed else { return false };
+    received_bytes == 0
+        && matches!(error.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::UnexpectedEof)
+}
+
 /// Sends small responses at once, and detects that a peer's machine is gone.
 fn set_options(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
@@ -482,4 +490,23 @@ fn out_of_descriptors(error: &io::Error) -> bool {
     /// `ENFILE` and `EMFILE`.
     const CODES: [i32; 2] = [23, 24];
     error.raw_os_error().is_some_and(|code| CODES.contains(&code))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind::{ConnectionReset, TimedOut, UnexpectedEof};
+
+    use super::*;
+
+    #[test]
+    fn only_a_peer_that_leaves_before_its_first_byte_is_a_health_check() {
+        let read = |kind: io::ErrorKind| Closed::Frame(FrameError::Io(kind.into()));
+        let handshake = |kind: io::ErrorKind| Closed::Handshake(kind.into());
+        for closed in [read(ConnectionReset), handshake(ConnectionReset), handshake(UnexpectedEof)] {
+            assert!(is_health_check(&closed, 0) && !is_health_check(&closed, 1), "{closed}");
+        }
+        for closed in [read(TimedOut), Closed::NoLogIn(Duration::from_secs(1))] {
+            assert!(!is_health_check(&closed, 0), "{closed}");
+        }
+    }
 }

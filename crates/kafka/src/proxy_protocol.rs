@@ -99,7 +99,9 @@ fn version_1(bytes: &[u8]) -> Result<Header, HeaderError> {
 
 fn address(family: &str, host: &str, port: &str) -> Option<SocketAddr> {
     let host = host.parse::<IpAddr>().ok().filter(|host| host.is_ipv4() == (family == "TCP4"))?;
-    Some(SocketAddr::new(host, port.parse().ok()?))
+    // The protocol allows neither a sign nor leading zeros.
+    let port = port.parse::<u16>().ok().filter(|number| number.to_string() == port)?;
+    Some(SocketAddr::new(host, port))
 }
 
 fn version_2(bytes: &[u8]) -> Result<Header, HeaderError> {
@@ -176,6 +178,7 @@ mod tests {
         for (header, expected) in [
             (b"PROXY TCP4 192.0.2.7 10.0.0.1 12345 9092\r\n".to_vec(), "192.0.2.7:12345"),
             (b"PROXY TCP6 2001:db8::7 ::1 12345 9092\r\n".to_vec(), "[2001:db8::7]:12345"),
+            (b"PROXY TCP4 192.0.2.7 10.0.0.1 0 65535\r\n".to_vec(), "192.0.2.7:0"),
             (b"PROXY UNKNOWN\r\n".to_vec(), "none"),
             (binary(0x21, 0x11, &IPV4), "192.0.2.7:12345"),
             (binary(0x21, 0x11, &with_extension), "192.0.2.7:12345"),
@@ -199,6 +202,8 @@ mod tests {
             (b"\r\n\r\n\0\r\nquit\n\x21\x11\0\0".to_vec(), "no PROXY header"),
             (b"PROXY TCP4 ::1 ::1 1 2\r\n".to_vec(), "two addresses"),
             (b"PROXY TCP4 192.0.2.7 10.0.0.1 65536 2\r\n".to_vec(), "two addresses"),
+            (b"PROXY TCP4 192.0.2.7 10.0.0.1 +1 2\r\n".to_vec(), "two ports"),
+            (b"PROXY TCP4 192.0.2.7 10.0.0.1 1 02\r\n".to_vec(), "two ports"),
             (b"PROXY \xff\r\n".to_vec(), "two addresses"),
             ([V1_SIGNATURE, &[b'x'; 200]].concat(), "longer than 107 bytes"),
             (binary(0x31, 0x11, &IPV4), "unknown version"),
