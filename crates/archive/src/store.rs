@@ -468,7 +468,13 @@ impl Store {
         after: &'a str,
     ) -> BoxFuture<'a, Result<Vec<Object>, StoreError>> {
         Box::pin(async move {
-            self.sorted(|| self.inner.list_with_offset(Some(&self.path(folder)), &self.path(after))).await
+            let (folder, after) = (self.path(folder), self.path(after));
+            self.sorted(|| {
+                let listed = self.inner.list_with_offset(Some(&folder), &after);
+                // Some stores ignore the offset.
+                listed.try_filter(move |meta| std::future::ready(meta.location > after)).boxed()
+            })
+            .await
         })
     }
 
@@ -559,8 +565,76 @@ impl Store {
 
 #[cfg(test)]
 mod tests {
+    use object_store::{
+        CopyOptions, GetOptions, GetResult, ListResult, MultipartUpload, PutMultipartOptions, PutOptions,
+        PutPayload, PutResult,
+    };
+
     use super::*;
     use crate::{Moment, ObjectBuilder};
+
+    type Response<T> = object_store::Result<T>;
+    type Responses<T> = BoxStream<'static, Response<T>>;
+
+    /// A store that lists a folder from its start, whatever the offset is.
+    #[derive(Debug, Default)]
+    struct WithoutOffsets(InMemory);
+
+    impl fmt::Display for WithoutOffsets {
+        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a store without offsets")
+        }
+    }
+
+    #[async_trait::async_trait]
+    impl ObjectStore for WithoutOffsets {
+        async fn put_opts(&self, path: &Path, body: PutPayload, options: PutOptions) -> Response<PutResult> {
+            self.0.put_opts(path, body, options).await
+        }
+
+        async fn put_multipart_opts(
+            &self,
+            path: &Path,
+            options: PutMultipartOptions,
+        ) -> Response<Box<dyn MultipartUpload>> {
+            self.0.put_multipart_opts(path, options).await
+        }
+
+        async fn get_opts(&self, path: &Path, options: GetOptions) -> Response<GetResult> {
+            self.0.get_opts(path, options).await
+        }
+
+        fn delete_stream(&self, paths: Responses<Path>) -> Responses<Path> {
+            self.0.delete_stream(paths)
+        }
+
+        fn list(&self, folder: Option<&Path>) -> Responses<ObjectMeta> {
+            self.0.list(folder)
+        }
+
+        fn list_with_offset(&self, folder: Option<&Path>, _: &Path) -> Responses<ObjectMeta> {
+            self.0.list(folder)
+        }
+
+        async fn list_with_delimiter(&self, folder: Option<&Path>) -> Response<ListResult> {
+            self.0.list_with_delimiter(folder).await
+        }
+
+        async fn copy_opts(&self, from: &Path, to: &Path, options: CopyOptions) -> Response<()> {
+            self.0.copy_opts(from, to, options).await
+        }
+    }
+
+    #[tokio::test]
+    async fn a_listing_begins_after_its_offset_even_if_the_store_ignores_it() {
+        let store =
+            Store { inner: Arc::new(WithoutOffsets::default()), prefix: "a/b".into(), ..Store::in_memory() };
+        for name in ["c/1", "c/2", "c/3"] {
+            store.write(name, vec![Bytes::new()]).await.unwrap();
+        }
+        let listed = store.list_after("c", "c/2").await.unwrap();
+        assert_eq!(listed.iter().map(|object| &*object.name).collect::<Vec<_>>(), ["c/3"]);
+    }
 
     fn directory(dir: &std::path::Path, prefix: Option<&str>) -> Store {
         std::fs::create_dir_all(dir.join("archive")).unwrap();
