@@ -2,7 +2,7 @@
 # Installs what the tests of real clients need, by package name and only what is missing:
 # Debian packages, and in tests/ a Python environment, kafkajs, oidc-provider, franz-go, Java's Avro, and Kafka's own tools and programs.
 # install.sh --all: also Kafka 3.9, old clients, Kafka Connect, Apache Flink, sarama, kafka-go, Burrow, Faust, nginx, haproxy,
-# Confluent's registry clients, MinIO, packaging and container tools and Kubernetes, for the slow tests.
+# Confluent's registry clients, Keycloak, MinIO, packaging and container tools and Kubernetes, for the slow tests.
 # install.sh maintenance: like install.sh, and also all other client libraries, nginx and haproxy; --all includes them.
 # install.sh kafka-suites: only Apache Kafka's integration tests and their adapter; --all includes them.
 # install.sh python: only the Python environment and openssl, which the first tier of tests/run.sh needs.
@@ -220,6 +220,16 @@ kafka_adapter() {
     java -XX:TieredStopAtLevel=1 -cp '.deps/kafka-adapter:.deps/kafka-suites/*' chronik.adapter.Hooks .deps/kafka-adapter
 }
 
+# Built here, so that the test starts it in seconds.
+keycloak() {
+    rm -rf .deps/keycloak
+    mvn --quiet --batch-mode -Dstyle.color=never dependency:copy -Dartifact=org.keycloak:keycloak-quarkus-dist:26.7.3:tar.gz \
+        "-DoutputDirectory=$PWD/.deps/keycloak"
+    tar --extract --strip-components 1 --directory .deps/keycloak --file .deps/keycloak/*.tar.gz
+    rm .deps/keycloak/*.tar.gz
+    JAVA_OPTS_APPEND=-XX:TieredStopAtLevel=1 .deps/keycloak/bin/kc.sh build --db dev-mem >/dev/null
+}
+
 npm_packages() { # DIRECTORY
     npm ci --prefix "$1" --silent --no-fund --no-audit --ignore-scripts
 }
@@ -269,6 +279,7 @@ if [ "${1:-}" = --all ]; then
     once .deps/burrow install.sh -- unpacked_package burrow
     once .deps/prometheus install.sh -- unpacked_package prometheus
     once .deps/operations install.sh -- conda_packages .deps/operations consul kubernetes-client
+    once .deps/keycloak install.sh -- keycloak
     once .deps/minio install.sh -- conda_packages .deps/minio minio-server
     once .deps/kubernetes install.sh -- conda_packages .deps/kubernetes docker-compose etcd kubernetes-helm kubernetes-server
     release_tools

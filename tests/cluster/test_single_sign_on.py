@@ -1,11 +1,8 @@
 """People and CI jobs use the admin API with the tokens of a real OpenID Connect provider; keys can be bound to principals."""
 
 import concurrent.futures
-import json
-import os
 import re
 import socket
-import subprocess
 import urllib.error
 import urllib.request
 
@@ -15,6 +12,7 @@ from identity_provider import IdentityProvider
 from sessions import keep, literals, prompt, session
 from terminal import Terminal
 from waiting import until
+from workstation import Workstation, finish
 
 pytestmark = pytest.mark.timeout(600)
 
@@ -52,52 +50,25 @@ def cluster(provider):
         yield running
 
 
-class Workstation:
-    """A home directory with the context `prod`."""
-
+class Desk(Workstation):
     def __init__(self, home, node, provider):
-        self.home, self.provider = home, provider
-        self.file = home / ".config/chronik/logins/prod.json"
-        self.environment = {"HOME": str(home), "PATH": os.environ["PATH"]}
-        self.ok("context", "add", "prod", "--admin", node.at("admin"))
-
-    def start(self, *arguments, output=subprocess.PIPE, **variables):
-        streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
-        return subprocess.Popen([ctl_binary(), *arguments], text=True, env=self.environment | variables, **streams)
-
-    def run(self, *arguments, **variables):
-        """Returns the exit code and all output."""
-        return finish(self.start(*arguments, **variables))
-
-    def ok(self, *arguments, **variables):
-        code, output = self.run(*arguments, **variables)
-        assert code == 0, output
-        return output
+        super().__init__(home, node.at("admin"))
+        self.provider = provider
 
     def log_in(self, subject, claims, audience=AUDIENCE):
         flags = ["--issuer", self.provider.issuer, "--client-id", "chronikctl", "--resource", f"urn:{audience}"]
-        process = self.start("context", "login", *flags)
-        request = process.stderr.readline()
-        code = re.search(r"confirm the code (\S+)", request)
-        assert code and self.provider.issuer in request, request
-        self.provider.decide(code[1], subject, claims)
-        return finish(process)
+        return self.log_in_with(lambda _, code: self.provider.decide(code, subject, claims), *flags)
 
-    def tokens(self):
-        return json.loads(self.file.read_text())["tokens"]
-
-
-def finish(process):
-    try:
-        output = "".join(process.communicate(timeout=120))
-    finally:
-        process.kill()
-    return process.returncode, output
+    def log_in_with_short_tokens(self, subject):
+        """Only the refreshed tokens are short-lived, so that the first does not expire before the login has tried it."""
+        assert self.log_in(subject, OPERATOR)[0] == 0
+        self.provider.set(seconds=2)
+        self.expire_token()
 
 
 @pytest.fixture
 def desk(tmp_path, cluster, provider):
-    return Workstation(tmp_path, cluster.node(1), provider)
+    return Desk(tmp_path, cluster.node(1), provider)
 
 
 def get(node, path, secret=None):
@@ -150,6 +121,18 @@ def test_a_person_logs_in_is_named_in_the_audit_log_and_logs_out(cluster, provid
     assert code == 10 and "not revoked" in output and not desk.file.exists(), output
 
 
+def test_a_second_login_revokes_the_first(desk):
+    assert desk.log_in("u-22", OPERATOR)[0] == 0
+    first = desk.file.read_text()
+    assert desk.log_in("u-22", OPERATOR)[0] == 0
+    desk.expire_token()
+    desk.ok("node", "list")
+    desk.file.write_text(first)
+    desk.expire_token()
+    code, output = desk.run("node", "list")
+    assert code == 4 and "invalid_grant" in output, output
+
+
 @session("context login", "context logout")
 def test_a_login_and_a_logout_at_a_terminal(tmp_path, cluster, provider):
     with prompt(cluster, tmp_path, 200, 40, CHRONIK_ADMIN_URL="", CHRONIK_ADMIN_API_KEY="", XDG_CONFIG_HOME="") as terminal:
@@ -168,7 +151,7 @@ def test_a_login_and_a_logout_at_a_terminal(tmp_path, cluster, provider):
 
 def test_a_login_without_a_grant_or_approval_opens_nothing(tmp_path, cluster, provider):
     cases = [
-        ({"groups": ["guests"]}, AUDIENCE, "no grant matches"),
+        ({"groups": ["guests"]}, AUDIENCE, 'groups is ["guests"]'),
         ({"groups": ["staff"], "login": "root"}, AUDIENCE, 'privileged principal "User:root"'),
         (OPERATOR, "kafka", "another audience"),
         (None, AUDIENCE, "access_denied"),
@@ -176,18 +159,17 @@ def test_a_login_without_a_grant_or_approval_opens_nothing(tmp_path, cluster, pr
 
     def check(index):
         claims, audience, cause = cases[index]
-        desk = Workstation(tmp_path / str(index), cluster.node(1), provider)
+        desk = Desk(tmp_path / str(index), cluster.node(1), provider)
         code, output = desk.log_in(f"guest-{index}", claims, audience)
         assert code == 4 and cause in output, output
-        assert desk.run("node", "list")[0] == 4
+        assert not desk.file.exists() and desk.run("node", "list")[0] == 4
 
     with concurrent.futures.ThreadPoolExecutor(len(cases)) as pool:
         list(pool.map(check, range(len(cases))))
 
 
 def test_commands_and_streams_continue_across_refreshes(cluster, provider, desk):
-    provider.set(seconds=2)
-    assert desk.log_in("u-18", OPERATOR)[0] == 0
+    desk.log_in_with_short_tokens("u-18")
     path = desk.home / "events"
     with path.open("w") as output:
         follower = desk.start("events", "--follow", output=output)
@@ -208,8 +190,7 @@ def test_commands_and_streams_continue_across_refreshes(cluster, provider, desk)
 
 @pytest.mark.slow
 def test_top_continues_across_refreshes(provider, desk):
-    provider.set(seconds=2)
-    assert desk.log_in("u-21", OPERATOR)[0] == 0
+    desk.log_in_with_short_tokens("u-21")
     with Terminal([ctl_binary(), "top", "--view", "topics"], desk.environment | {"LANG": "C.UTF-8"}) as terminal:
         until(lambda: provider.set()["refreshes"] >= 3, terminal.screen, 120, 0.2)
         desk.ok("topic", "create", "a-late-topic")

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 /// An authenticated key, or the holder of a token. It is one of the request's extensions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Principal {
-    /// The id of the key, or `oidc:` and the subject of the token. No two callers share one.
+    /// The id of the key, or that of the token's subject. No two callers share one.
     pub key_id: String,
     /// The name of the key or of the person.
     #[serde(default)]

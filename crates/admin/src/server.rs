@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use chronik_admin_types::v1::MAX_HEAD;
 use chronik_tls::{Certificate, Tls, client_certificate};
 use chronik_util::login_queue::{LoginQueue, Ticket};
 use chronik_util::unauthenticated::{ConnectionHandle, Unauthenticated};
@@ -29,8 +30,6 @@ use tokio_util::sync::CancellationToken;
 use super::auth::PeerAddress;
 use super::v1::Endless;
 
-/// Largest request head, in bytes.
-const MAX_HEAD: usize = 16 * 1024;
 /// Pause after a failed accept. If the process has no free file descriptors, the next accept fails at once too.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 

@@ -82,7 +82,7 @@ pub(super) fn parse_on_host(file: &SourceFile, hostname: Option<&str>) -> Result
     if let Some(section) = root.table("oauthbearer")? {
         layer.oauthbearer = OAuthBearerSettings::from_section(section)?;
     }
-    layer.oidc = root.table("oidc")?.map(OidcSettings::from_section).transpose()?;
+    layer.oidc = OidcSettings::from_sections(root.table_or_tables("oidc")?)?;
     if let Some(section) = root.table("object_store")? {
         layer.object_store = ObjectStoreSettings::from_section(section)?;
     }

@@ -61,14 +61,17 @@ const FILE_ONLY: &[&str] = &[
     "node_tls.cert_file",
     "node_tls.key_file",
     "node_tls.required",
+    "oauthbearer.ca_file",
     "oauthbearer.expected_audience",
     "oauthbearer.expected_issuer",
     "oauthbearer.jwks_endpoint_url",
     "oauthbearer.sub_claim_name",
     "oidc.audience",
+    "oidc.ca_file",
     "oidc.grants",
     "oidc.issuer",
     "oidc.jwks_endpoint_url",
+    "oidc.name",
     "oidc.name_claim",
 ];
 

@@ -77,7 +77,7 @@ pub use maintenance::Upkeep;
 pub use node_tls::NodeTlsConfig;
 pub use oauthbearer::OAuthBearerConfig;
 pub use object_store::{ObjectStoreConfig, Secret, StoreKind};
-pub use oidc::{Denial, OidcConfig, Person, check_bindable};
+pub use oidc::{Denial, Issuer, OidcConfig, Person, check_bindable};
 pub use outside::{Environment, Flags};
 pub use principal_mapping::{PrincipalMapping, PrincipalMappingError};
 pub use shown::Origins;

@@ -1,6 +1,8 @@
 //! `[oauthbearer]`: who signs the tokens with which Kafka clients log in, and which tokens are accepted. The keys are
 //! those of Kafka's `sasl.oauthbearer.` settings.
 
+use std::path::PathBuf;
+
 use chronik_sasl::oauthbearer::TokenRules;
 use chronik_util::is_local_host;
 use url::Url;
@@ -18,6 +20,8 @@ pub(super) const SUBJECT: &str = "sub";
 pub struct OAuthBearerConfig {
     /// The address of the issuer's public keys, with the scheme `file` or `https`, or `http` on this machine.
     pub keys: Url,
+    /// The CAs that sign the certificate of that address, instead of the system's.
+    pub ca_file: Option<PathBuf>,
     /// Which tokens are accepted.
     pub rules: TokenRules,
 }
@@ -26,6 +30,7 @@ pub struct OAuthBearerConfig {
 #[derive(Debug, Clone, Default)]
 pub(super) struct OAuthBearerSettings {
     jwks_endpoint_url: Setting<Url>,
+    ca_file: Setting<String>,
     expected_issuer: Setting<String>,
     expected_audience: Vec<Located<String>>,
     sub_claim_name: Setting<String>,
@@ -38,6 +43,7 @@ impl OAuthBearerSettings {
         let origin = keys.origin.clone();
         let settings = Self {
             jwks_endpoint_url: Some(keys),
+            ca_file: section.text("ca_file")?,
             expected_issuer: section.text("expected_issuer")?,
             expected_audience: section.texts("expected_audience")?,
             sub_claim_name: section.text("sub_claim_name")?,
@@ -57,9 +63,10 @@ impl OAuthBearerSettings {
     }
 
     /// Returns the source of each setting, by its name in the file.
-    pub(super) fn origins(&self) -> [(&'static str, Option<&Origin>); 4] {
+    pub(super) fn origins(&self) -> [(&'static str, Option<&Origin>); 5] {
         [
             ("oauthbearer.jwks_endpoint_url", at(&self.jwks_endpoint_url)),
+            ("oauthbearer.ca_file", at(&self.ca_file)),
             ("oauthbearer.expected_issuer", at(&self.expected_issuer)),
             ("oauthbearer.expected_audience", self.expected_audience.first().map(|name| &name.origin)),
             ("oauthbearer.sub_claim_name", at(&self.sub_claim_name)),
@@ -69,6 +76,7 @@ impl OAuthBearerSettings {
     pub(super) fn resolve(self) -> Option<OAuthBearerConfig> {
         Some(OAuthBearerConfig {
             keys: self.jwks_endpoint_url?.value,
+            ca_file: self.ca_file.map(|path| path.value.into()),
             rules: TokenRules {
                 issuer: self.expected_issuer.map(|issuer| issuer.value),
                 audiences: self.expected_audience.into_iter().map(|name| name.value).collect(),
@@ -103,10 +111,11 @@ pub(super) fn keys_url(section: &mut Section<'_>) -> Result<Located<Url>, Config
 
 impl OAuthBearerConfig {
     /// Returns every setting with its value, by its name in the file.
-    pub(super) fn values(&self) -> [(&'static str, Option<String>); 4] {
+    pub(super) fn values(&self) -> [(&'static str, Option<String>); 5] {
         let TokenRules { issuer, audiences, name_claim } = &self.rules;
         [
             ("oauthbearer.jwks_endpoint_url", Some(self.keys.to_string())),
+            ("oauthbearer.ca_file", self.ca_file.as_ref().map(|path| path.display().to_string())),
             ("oauthbearer.expected_issuer", issuer.clone()),
             ("oauthbearer.expected_audience", (!audiences.is_empty()).then(|| audiences.join(", "))),
             ("oauthbearer.sub_claim_name", Some(name_claim.clone())),

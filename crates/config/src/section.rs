@@ -190,6 +190,14 @@ impl<'t> Section<'t> {
         Ok(Some(Located::new(sections, origin)))
     }
 
+    /// Takes the table `[key]`, or the tables of `[[key]]`.
+    pub fn table_or_tables(&mut self, key: &'static str) -> Result<Vec<Section<'t>>, ConfigError> {
+        if self.entries.iter().any(|entry| entry.key == key && entry.value.is_array()) {
+            return Ok(self.tables(key)?.map_or_default(|tables| tables.value));
+        }
+        Ok(self.table(key)?.into_iter().collect())
+    }
+
     /// Returns the value of a key that must be set.
     pub fn required<T>(&self, key: &str, setting: Setting<T>) -> Result<Located<T>, ConfigError> {
         setting.ok_or_else(|| {

@@ -3,8 +3,10 @@
 //! Must never: read a response without a limit, or follow a redirect unless the caller has asked for that.
 
 use std::error::Error;
+use std::path::Path;
 use std::time::Duration;
 
+use chronik_tls::pem;
 use chronik_util::may_use_proxy;
 use reqwest::{Client, ClientBuilder, Response, StatusCode, Url, redirect};
 use rustls::ClientConfig;
@@ -88,9 +90,16 @@ pub fn describe(error: &reqwest::Error) -> String {
     if error.is_timeout() { "the request timed out".into() } else { root_cause(error) }
 }
 
-/// Fetches a public document from a server that the system's CAs verify.
-pub async fn download(url: &Url, timeout: Duration, max_bytes: usize) -> Result<Vec<u8>, DownloadError> {
-    let client = client(chronik_tls::https_config(None, None).map_err(DownloadError::Tls)?, Route::to(url))
+/// Fetches a public document from a server that the CAs of `ca_file` verify, or else those of the system.
+pub async fn download(
+    url: &Url,
+    ca_file: Option<&Path>,
+    timeout: Duration,
+    max_bytes: usize,
+) -> Result<Vec<u8>, DownloadError> {
+    let roots = ca_file.map(pem::certificates).transpose();
+    let roots = roots.map_err(|error| DownloadError::Tls(error.to_string()))?;
+    let client = client(chronik_tls::https_config(roots, None).map_err(DownloadError::Tls)?, Route::to(url))
         .timeout(timeout)
         .redirect(redirect::Policy::limited(MAX_REDIRECTS))
         // An https address must not be redirected to one without TLS, where the response could be forged.
@@ -123,7 +132,7 @@ mod tests {
             // The client may hang up before it has read everything.
             let _ = stream.write_all(response.as_bytes());
         });
-        let downloaded = download(&url, Duration::from_secs(10), 10).await;
+        let downloaded = download(&url, None, Duration::from_secs(10), 10).await;
         serving.join().unwrap();
         downloaded.map_err(|error| error.to_string())
     }

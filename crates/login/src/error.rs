@@ -25,7 +25,18 @@ pub enum LoginError {
         /// What went wrong.
         cause: String,
     },
-    /// The provider has rejected the login.
+    /// The file of the client secret cannot be used.
+    #[error("cannot use the client secret in {}: {cause}", .path.display())]
+    SecretFile {
+        /// Its path.
+        path: PathBuf,
+        /// What went wrong.
+        cause: String,
+    },
+    /// The provider has rejected the client, or what it has requested.
+    #[error("the provider has rejected the client: {0}")]
+    ClientRejected(String),
+    /// The user has not approved the login.
     #[error("the provider has rejected the login: {0}")]
     Rejected(String),
     /// Another command holds the lock of the login file.
@@ -49,9 +60,12 @@ impl LoginError {
             Self::OtherNode(_) => "use the context's own addresses, or pass --api-key-file",
             Self::Settings(_) => "correct --issuer or --issuer-ca-file",
             Self::Unavailable { .. } => "check the issuer's address and try again, or use an API key",
-            Self::Rejected(_) => {
-                "try again and approve the code in time; the client must be public, and allow the device flow"
+            Self::SecretFile { .. } => "put the secret into that file, with mode 0600",
+            Self::ClientRejected(_) => {
+                "check --client-id and --scope; the client must allow the device flow, and needs \
+                 --client-secret-file unless it is public"
             }
+            Self::Rejected(_) => "try again and approve the code in time",
             Self::Busy => "try again, or end that command if it is suspended",
             Self::File { .. } => "check the permissions of its directory, and run chronikctl context login",
         }

@@ -1,5 +1,6 @@
 //! Logins at a provider on loopback that rotates its refresh tokens.
 
+use std::collections::VecDeque;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -23,18 +24,23 @@ struct Issuer {
     is_down: bool,
     redirects: bool,
     is_revoked: bool,
+    /// The next responses of the token endpoint, each a status and an OAuth error.
+    errors: VecDeque<(u16, &'static str)>,
     requests: Vec<String>,
 }
 
 async fn respond(State(issuer): State<Arc<Mutex<Issuer>>>, uri: Uri, form: String) -> Response {
     let mut issuer = issuer.lock().unwrap();
     issuer.requests.push(uri.path().to_owned());
+    if let Some((status, error)) = issuer.errors.pop_front_if(|_| uri.path() == "/token") {
+        return (StatusCode::from_u16(status).unwrap(), Json(json!({"error": error}))).into_response();
+    }
     let is_current = form.contains(&format!("token=refresh-{}", issuer.issued)) && !issuer.is_revoked;
     let body = match uri.path() {
         _ if issuer.is_down => return StatusCode::BAD_GATEWAY.into_response(),
         _ if issuer.redirects => return Redirect::temporary("/elsewhere").into_response(),
         "/device" => {
-            json!({"device_code": "d", "user_code": "AB-CD", "verification_uri": NODE, "expires_in": 60})
+            json!({"device_code": "d", "user_code": "AB-CD", "verification_uri": NODE, "expires_in": 60, "interval": 0})
         }
         "/token" if is_current || form.contains("device_code=d") => {
             issuer.issued += 1;
@@ -84,8 +90,9 @@ impl Fixture {
     }
 
     async fn log_in(&self) -> Result<(), LoginError> {
-        let show = |prompt: Prompt| assert_eq!(prompt.code, "AB-CD");
-        self.login.log_in(self.provider.clone(), vec![NODE.into()], &show).await
+        let pending = PendingLogin::begin(self.provider.clone()).await?;
+        assert_eq!(pending.prompt().code, "AB-CD");
+        self.login.store(&pending.approval(vec![NODE.into()]).await?).await
     }
 
     fn issuer(&self) -> MutexGuard<'_, Issuer> {
@@ -100,7 +107,7 @@ impl Fixture {
     }
 
     async fn token(&self) -> Result<String, LoginError> {
-        self.login.token(NODE, None).await
+        self.login.token(NODE, None, || ()).await
     }
 }
 
@@ -111,7 +118,7 @@ async fn the_file_is_private_and_its_token_is_only_for_the_nodes_of_the_login() 
     it.log_in().await.unwrap();
     assert_eq!(it.token().await.unwrap(), "access-1");
     let other = "http://127.0.0.1:2";
-    assert_eq!(it.login.token(other, None).await, Err(LoginError::OtherNode(other.into())));
+    assert_eq!(it.login.token(other, None, || ()).await, Err(LoginError::OtherNode(other.into())));
 
     let path = it.login.path();
     let modes =
@@ -127,13 +134,13 @@ async fn the_file_is_private_and_its_token_is_only_for_the_nodes_of_the_login() 
 async fn concurrent_commands_spend_a_refresh_token_once() {
     let it = Fixture::logged_in().await;
     it.pass("refresh_at_ms");
-    let command = |login: Login| async move { login.token(NODE, None).await };
+    let command = |login: Login| async move { login.token(NODE, None, || ()).await };
     let commands: tokio::task::JoinSet<_> = (0..8).map(|_| command(it.login.clone())).collect();
     assert_eq!(commands.join_all().await, vec![Ok("access-2".to_owned()); 8]);
     assert_eq!(it.issuer().requests.iter().filter(|path| *path == "/token").count(), 2);
 
-    assert_eq!(it.login.token(NODE, Some("access-1")).await.unwrap(), "access-2");
-    assert_eq!(it.login.token(NODE, Some("access-2")).await.unwrap(), "access-3");
+    assert_eq!(it.login.token(NODE, Some("access-1"), || ()).await.unwrap(), "access-2");
+    assert_eq!(it.login.token(NODE, Some("access-2"), || ()).await.unwrap(), "access-3");
 }
 
 #[tokio::test]
@@ -162,15 +169,60 @@ async fn a_token_outlasts_an_outage_until_it_expires_and_the_login_outlasts_both
     assert_eq!(it.token().await.unwrap(), "access-2");
 
     it.issuer().is_revoked = true;
-    let ended = it.login.token(NODE, Some("access-2")).await.unwrap_err();
+    let ended = it.login.token(NODE, Some("access-2"), || ()).await.unwrap_err();
     assert!(!ended.is_transient() && ended.to_string().contains("invalid_grant"), "{ended}");
+}
+
+#[tokio::test]
+async fn a_transient_error_of_a_refresh_does_not_end_the_login() {
+    let it = Fixture::logged_in().await;
+    it.pass("refresh_at_ms");
+    it.pass("expires_at_ms");
+    for (status, code) in [(400, "temporarily_unavailable"), (400, "server_error"), (429, "slow_down")] {
+        it.issuer().errors.push_back((status, code));
+        let error = it.token().await.unwrap_err();
+        assert!(error.is_transient() && error.to_string().contains(code), "{error}");
+    }
+    assert_eq!(it.token().await.unwrap(), "access-2");
+}
+
+#[tokio::test]
+async fn a_failed_login_is_attributed_to_the_provider_the_client_or_the_user() {
+    const FAILED: (u16, &str) = (500, "server_error");
+    const PENDING: (u16, &str) = (400, "authorization_pending");
+    let outcome = async |errors: &[(u16, &'static str)]| {
+        let it = Fixture::new().await;
+        it.issuer().errors.extend(errors);
+        it.log_in().await.map_or_else(|error| error.to_string(), |()| "logged in".into())
+    };
+    let cases: [(&[_], _); 6] = [
+        (&[FAILED, FAILED, FAILED], "HTTP status 500 Internal Server Error (server_error)"),
+        (&[FAILED, FAILED, PENDING, FAILED], "logged in"),
+        (&[FAILED, (400, "invalid_grant")], "HTTP status 500"),
+        (&[FAILED, PENDING, (400, "expired_token")], "rejected the login: expired_token"),
+        (&[FAILED, (400, "access_denied")], "rejected the login: access_denied"),
+        (&[(401, "invalid_client")], "rejected the client: invalid_client"),
+    ];
+    for (errors, expected) in cases {
+        let outcome = outcome(errors).await;
+        assert!(outcome.contains(expected), "{errors:?}: {outcome}");
+    }
+}
+
+#[tokio::test]
+async fn a_request_to_slow_down_adds_five_seconds_whatever_its_status() {
+    let it = Fixture::new().await;
+    it.issuer().errors.push_back((429, "slow_down"));
+    let began = std::time::Instant::now();
+    it.log_in().await.unwrap();
+    assert!(began.elapsed().as_secs() >= 5);
 }
 
 #[tokio::test]
 async fn a_refresh_token_follows_no_redirect() {
     let it = Fixture::logged_in().await;
     it.issuer().redirects = true;
-    assert!(it.login.token(NODE, Some("access-1")).await.unwrap_err().to_string().contains("307"));
+    assert!(it.login.token(NODE, Some("access-1"), || ()).await.unwrap_err().to_string().contains("307"));
     assert_eq!(it.issuer().requests.last().unwrap(), "/token");
 }
 

@@ -6,6 +6,7 @@
 //!
 //! Must never: reveal whether a user exists.
 
+use crate::oauthbearer::Mismatch;
 use crate::{Mechanism, ScramMechanism};
 
 /// Why a client could not log in.
@@ -43,6 +44,9 @@ pub enum SaslError {
     /// The token is not accepted.
     #[error("The token is not accepted: {0}.")]
     Token(&'static str),
+    /// A field of the token does not have the expected value.
+    #[error("The token is not accepted: {0}.")]
+    TokenField(#[from] Mismatch),
     /// No known key has signed the token. The issuer may have newer keys.
     #[error("The token is not accepted: it is not signed by any known key.")]
     UnknownKey,

@@ -7,6 +7,7 @@
 
 mod claims;
 mod keys;
+mod mismatch;
 mod provider;
 mod token;
 
@@ -14,7 +15,8 @@ use std::fmt;
 
 pub use claims::Claims;
 pub use keys::{KeySet, KeySetError};
-pub use token::{Holder, TokenRules};
+pub use mismatch::{Field, Mismatch};
+pub use token::{Holder, TokenRules, find_issuer};
 
 use crate::SaslError;
 use crate::message::{MAX_TOKEN_MESSAGE_BYTES, decode_name, text_within};

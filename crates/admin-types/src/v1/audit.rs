@@ -17,7 +17,7 @@ pub struct AuditEntry {
     pub at_ms: i64,
     /// The node that received the request.
     pub node_id: i32,
-    /// The id of the API key that was used, or `oidc:` and the subject of a token; empty for a Kafka client.
+    /// The id of the API key that was used, or `oidc:SUBJECT` or `oidc@ISSUER:SUBJECT` for a token; empty for a Kafka client.
     pub key_id: String,
     /// The name of that key, or of the person who holds the token.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -56,13 +56,16 @@ pub struct AuditEntry {
     pub values: Vec<ChangedValue>,
 }
 
-/// The prefix that turns the subject of a token into a key id. No id of an API key has a colon.
-pub const SUBJECT_PREFIX: &str = "oidc:";
+/// Returns the key id of a token's subject: `oidc:SUBJECT`, or `oidc@ISSUER:SUBJECT` if its issuer has a name. Neither
+/// such a name nor the id of an API key has a colon, so different callers have different ids.
+pub fn subject_id(issuer: Option<&str>, subject: &str) -> String {
+    issuer.map_or_else(|| format!("oidc:{subject}"), |issuer| format!("oidc@{issuer}:{subject}"))
+}
 
 impl AuditEntry {
     /// Returns the name of the person who made the request with a token; `None` for any other caller.
     pub fn person(&self) -> Option<&str> {
-        self.key_id.starts_with(SUBJECT_PREFIX).then_some(&self.key_name)
+        ["oidc:", "oidc@"].iter().any(|prefix| self.key_id.starts_with(prefix)).then_some(&self.key_name)
     }
 
     /// Returns who asked: the principal of a Kafka client, or the name of an API key; `None` if it was the cluster

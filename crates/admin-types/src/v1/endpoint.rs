@@ -8,6 +8,8 @@ use super::{Access, AclRule, AuditAction, Resource};
 
 /// The largest request body of an operation that declares no other limit, in bytes.
 pub const MAX_BODY: usize = 64 * 1024;
+/// The largest request head, in bytes. A token that lists many groups takes most of it.
+pub const MAX_HEAD: usize = 64 * 1024;
 
 /// The name and the meaning of a query parameter or a request header.
 pub type Parameter = (&'static str, &'static str);

@@ -243,8 +243,8 @@ async fn bring_up(mut config: NodeConfig, host: Host, last_lines: LastLines) -> 
     peers::serve(&node, &handlers);
     node.context.partitions.reconcile(&node.context.metadata.image()).await;
     background::start_tasks(&node, runtimes.serving());
-    if let Some(tokens) = &node.access.admin_tokens {
-        tokens.start_for_admins(&tasks);
+    for (issuer, tokens) in &node.access.admin_tokens {
+        tokens.start_for_admins(issuer.as_deref(), &tasks);
     }
     if let Some(tokens) = &node.access.tokens {
         // Clients that log in with a token before the keys are known would be rejected.

@@ -159,10 +159,10 @@ pub(super) fn is_deferred() -> bool {
 }
 
 /// Like [`defer`], until it is dropped.
-pub(super) struct Deferral(());
+pub(crate) struct Deferral(());
 
 impl Deferral {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         let was_deferred = DEFERRALS.fetch_add(1, SeqCst) > 0;
         // The thread may have decided to end the process already.
         if let Some(signal) = received().filter(|_| !was_deferred) {

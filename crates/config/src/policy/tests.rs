@@ -37,6 +37,7 @@ const LOCAL: &str = "
     node_tls.required oauthbearer.expected_audience oauthbearer.expected_issuer oauthbearer.jwks_endpoint_url
     oauthbearer.sub_claim_name object_store.access_key object_store.cache_bytes object_store.endpoint
     object_store.path_style object_store.secret_key oidc.audience oidc.grants oidc.issuer
+    oauthbearer.ca_file oidc.ca_file oidc.name
     oidc.jwks_endpoint_url oidc.name_claim peers probe_port rebuild_at_new_address rejoin_after_removal
     repair_after_ms repair_disk_percent replica_move_rate retention_check_interval_ms scrub_interval_ms
     bind.schema_registry schema_registry.listener scrub_rate sort_after_ms threads undelete_within_ms

@@ -92,7 +92,7 @@ const PORT_FOR_NODES: &str = "all interfaces, with this node's port in `peers`; 
 const ITSELF: &str = "this node in `peers`";
 
 #[rustfmt::skip]
-const SETTINGS: [Setting; 49] = [
+const SETTINGS: [Setting; 52] = [
     setting("acl.allow_everyone_if_no_acl_found", Takes::Boolean, None, "true", "Allow all operations on resources that no ACL matches."),
     setting("acl.enabled", Takes::Boolean, None, "true", "Authorize Kafka clients with ACLs. When disabled, all operations are allowed. The default is `true` in a new cluster with a login."),
     by("none", setting("acl.super_users", Takes::List, None, "[\"User:admin\"]", "Principals that bypass ACLs: `\"User:NAME\"`.")),
@@ -121,6 +121,7 @@ const SETTINGS: [Setting; 49] = [
     by("none: not encrypted", setting("node_tls.cert_file", Takes::Text, None, "\"/etc/chronik/node.pem\"", "The certificate that this node presents to other nodes, followed by its CA chain; PEM. See security.md.")),
     by("none", setting("node_tls.key_file", Takes::Text, None, "\"/etc/chronik/node.key\"", "The private key of the certificate; PEM.")),
     by("true", setting("node_tls.required", Takes::Boolean, None, "false", "Reject nodes that connect without TLS; set to `false` while migrating a cluster to TLS.")),
+    by("the system's CAs", setting("oauthbearer.ca_file", Takes::Text, None, "\"/etc/chronik/login-ca.pem\"", "CA certificates for verifying the server of `oauthbearer.jwks_endpoint_url`; PEM.")),
     by("none", setting("oauthbearer.expected_audience", Takes::List, None, "[\"kafka\"]", "Accepted token audiences (`aud`); one must match. If unset, tokens that have an audience are rejected.")),
     by("none", setting("oauthbearer.expected_issuer", Takes::Text, None, "\"https://login.example.com\"", "The issuer (`iss`) that tokens must have. Required with `oauthbearer.jwks_endpoint_url`.")),
     by("none: no tokens", setting("oauthbearer.jwks_endpoint_url", Takes::Text, None, "\"https://login.example.com/keys\"", "The public keys that verify `OAUTHBEARER` tokens of Kafka clients: `https://…`, or `file:///…`, which is reloaded when it changes. See security.md.")),
@@ -136,9 +137,11 @@ const SETTINGS: [Setting; 49] = [
     by("`us-east-1`", setting("object_store.region", Takes::Text, Some("S3_REGION"), "\"us-west-2\"", "The region of the bucket. If unset, `AWS_REGION` or `AWS_DEFAULT_REGION` takes precedence over the default.")),
     by("none", setting("object_store.secret_key", Takes::Text, Some("S3_SECRET_KEY"), "\"correct-horse\"", "The secret for `object_store.access_key`. It is never shown. A node does not start if it is in a configuration file that all users can read.")),
     by("none", setting("oidc.audience", Takes::Text, None, "\"chronik-admin\"", "The audience (`aud`) of tokens for the admin API. It must differ from those of `oauthbearer.expected_audience`.")),
+    by("the system's CAs", setting("oidc.ca_file", Takes::Text, None, "\"/etc/chronik/login-ca.pem\"", "CA certificates for verifying the server of `oidc.jwks_endpoint_url`; PEM.")),
     by("none: tokens grant nothing", setting("oidc.grants", Takes::List, None, "[{ claim = \"groups\", value = \"ops\", role = \"read\" }]", "Rules that map a claim to a role and a principal, one `[[oidc.grants]]` table each. The first that matches applies.")),
     by("none: no tokens", setting("oidc.issuer", Takes::Text, None, "\"https://login.example.com\"", "The OpenID Connect provider whose tokens the admin API accepts (`iss`). See single-sign-on.md.")),
     by("none", setting("oidc.jwks_endpoint_url", Takes::Text, None, "\"https://login.example.com/keys\"", "The public keys of that provider: `https://…`, or `file:///…`, which is reloaded when it changes.")),
+    by("none", setting("oidc.name", Takes::Text, None, "\"github\"", "The issuer's name, which precedes the names of its subjects. With several issuers, one `[[oidc]]` table each, all but one need it.")),
     by("`sub`", setting("oidc.name_claim", Takes::Text, None, "\"email\"", "The token claim that names a person in the audit log.")),
     by("none: a single node", setting("peers", Takes::List, Some("CHRONIK_CLUSTER_PEERS"), "n1:9092:9291:5001", "The cluster's nodes, one `[[peers]]` table each (`id`, `kafka`, `wal`, `raft`). The variable takes `host:kafka:wal:raft,…` and numbers the nodes from 1.")),
     by("3, or the number of registered nodes if fewer", setting("replication_factor", Takes::Number(1, 255), Some("CHRONIK_REPLICATION_FACTOR"), "1", "Default replication factor for new topics.")),

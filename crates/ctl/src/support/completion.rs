@@ -1,12 +1,16 @@
 //! The candidates for shell completion, most of which come from the cluster.
 //!
-//! A shell waits while candidates are collected. So this never takes longer than [`TIMEOUT`], and a failure only means
-//! that there are no candidates.
+//! A shell waits while candidates are collected. So this never takes longer than [`TIMEOUT`] and [`REFRESH_TIMEOUT`],
+//! and a failure only means that there are no candidates.
 //!
 //! Must never offer a name that a shell would take for anything but a word; see
 //! [`is_plain`].
 
 use std::collections::BTreeSet;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
 use chronik_acl::Operation;
@@ -27,6 +31,8 @@ use super::table::word;
 
 /// How long a shell may be kept waiting.
 const TIMEOUT: Duration = Duration::from_millis(300);
+/// How much longer it may be kept waiting for a new token.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Adds candidates to the commands that `chronik-server cluster` has as well, since their definitions cannot refer to
 /// this module.
@@ -314,11 +320,28 @@ fn client() -> Option<AdminClient> {
         Some(in_use) => overlay(environment, &in_use).ok()?,
         None => environment,
     };
-    // This process may exit before a slow provider responds, which would lose the new refresh token.
-    if environment.get(super::contexts::LOGIN_VARIABLE).is_some_and(|path| Login::at(path).is_refresh_due()) {
-        return None;
+    if let Some(login) = environment.get(super::contexts::LOGIN_VARIABLE).map(Login::at)
+        && login.is_refresh_due()
+    {
+        refresh_login(context)?;
+        if login.is_refresh_due() {
+            return None;
+        }
     }
     CommonArgs::default().client(&environment).ok()
+}
+
+/// Has another command refresh the login's token, and waits briefly for it. This process may have to exit before a slow
+/// provider responds, which would lose the new refresh token.
+fn refresh_login(context: Option<&str>) -> Option<()> {
+    let mut command = Command::new(std::env::current_exe().ok()?);
+    command.args(context.map(|name| format!("--context={name}"))).args(["node", "list"]);
+    command.env_remove("COMPLETE").process_group(0);
+    let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
+    let (sender, ended) = mpsc::channel();
+    thread::Builder::new().spawn(move || sender.send(child.wait())).ok()?;
+    drop(ended.recv_timeout(REFRESH_TIMEOUT));
+    Some(())
 }
 
 /// Returns the value of a flag on the line, if the flag is there. Bash passes an equals sign as a word of its own.

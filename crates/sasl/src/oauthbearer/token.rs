@@ -1,14 +1,15 @@
 //! Signed tokens (JWT, RFC 7519): their user, and how long they are valid.
 //!
-//! Must never: use any part of a token before its signature is checked, except for what that check needs.
+//! Must never: use any part of a token before its signature is checked, except to select its keys or to reject it.
 
 use std::time::Duration;
 
-use jsonwebtoken::errors::{Error, ErrorKind};
-use jsonwebtoken::{Algorithm, Validation};
+use jsonwebtoken::dangerous::insecure_decode_claims;
+use jsonwebtoken::errors::ErrorKind;
+use jsonwebtoken::{Header, Validation};
 use serde_json::{Map, Value};
 
-use super::{Claims, KeySet, provider};
+use super::{Claims, Field, KeySet, Mismatch, provider};
 use crate::SaslError;
 use crate::message::is_user_name;
 
@@ -19,8 +20,8 @@ const SKEW: f64 = 30.0;
 const MAX_VALIDITY: f64 = 365.0 * 24.0 * 60.0 * 60.0;
 
 const NO_TOKEN: SaslError = SaslError::Token("it is not a signed JWT");
-const OTHER_ISSUER: SaslError = SaslError::Token("it is from another issuer (iss)");
-const OTHER_AUDIENCE: SaslError = SaslError::Token("it is for another audience (aud)");
+/// The type of access tokens (RFC 9068). Many issuers write `JWT` instead, or nothing.
+const ACCESS_TOKEN: &str = "at+jwt";
 
 /// Rules for accepting tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,37 +71,43 @@ impl TokenRules {
         if header.crit.is_some() {
             return Err(SaslError::Token("it requires an unsupported extension (crit)"));
         }
-        let validation = self.validation(header.alg);
+        // These faults come first, because a token for another service often has a signature that only it can verify.
+        let claims = unverified_claims(token)?;
+        self.check_parties(&claims)?;
+        check_type(&header)?;
+
+        // The library checks only the signature. It would compare times with the system's clock, and accept a list of issuers.
+        let mut validation = Validation::new(header.alg);
+        (validation.validate_exp, validation.validate_nbf, validation.validate_aud) = (false, false, false);
+        validation.required_spec_claims.clear();
         for key in keys.candidates(&header) {
-            match jsonwebtoken::decode(token, key, &validation).map_err(rejection) {
-                Err(SaslError::UnknownKey) => {}
-                decoded => {
-                    let claims: Map<String, Value> = decoded?.claims;
-                    return Ok((self.holder(&claims, now.as_secs_f64())?, claims.into()));
-                }
+            match jsonwebtoken::decode::<Value>(token, key, &validation) {
+                Ok(_) => return Ok((self.holder(&claims, now.as_secs_f64())?, claims)),
+                Err(error) if matches!(error.kind(), ErrorKind::InvalidSignature) => {}
+                Err(_) => return Err(NO_TOKEN),
             }
         }
         Err(SaslError::UnknownKey)
     }
 
-    /// Returns what the library checks. It would compare times with the system's clock, so [`Self::holder`] does that.
-    fn validation(&self, algorithm: Algorithm) -> Validation {
-        let mut validation = Validation::new(algorithm);
-        (validation.validate_exp, validation.validate_nbf) = (false, false);
-        validation.required_spec_claims.clear();
+    /// Checks the issuer and the audience.
+    fn check_parties(&self, claims: &Claims) -> Result<(), Mismatch> {
         if let Some(issuer) = &self.issuer {
-            validation.set_issuer(&[issuer]);
-            validation.required_spec_claims.insert("iss".into());
+            position_of_issuer(claims, &[issuer])?;
         }
-        if !self.audiences.is_empty() {
-            validation.set_audience(&self.audiences);
-            validation.required_spec_claims.insert("aud".into());
+        let is_accepted = match claims.get("aud") {
+            None => self.audiences.is_empty(),
+            Some(_) => self.audiences.iter().any(|audience| claims.contains("aud", audience)),
+        };
+        if is_accepted {
+            Ok(())
+        } else {
+            Err(Mismatch::new(Field::Audience, claims.get("aud"), &self.audiences))
         }
-        validation
     }
 
     /// Checks claims whose signature is known to be valid, and returns their user. Times are in seconds since 1970.
-    fn holder(&self, claims: &Map<String, Value>, now: f64) -> Result<Holder, SaslError> {
+    fn holder(&self, claims: &Claims, now: f64) -> Result<Holder, SaslError> {
         let time = |name| claims.get(name).and_then(Value::as_f64);
         let expires = time("exp").ok_or(SaslError::Token("it has no expiration time (exp)"))?;
         let left = Duration::try_from_secs_f64((expires + SKEW - now).min(MAX_VALIDITY)).unwrap_or_default();
@@ -110,32 +117,38 @@ impl TokenRules {
         if time("nbf").is_some_and(|begins| begins - SKEW > now) {
             return Err(SaslError::Token("it is not valid yet (nbf)"));
         }
-        // The library tolerates these two forms, which RFC 7519 does not have.
-        if self.issuer.is_some() && claims.get("iss").is_some_and(Value::is_array) {
-            return Err(OTHER_ISSUER);
-        }
-        if claims.get("aud").is_some_and(Value::is_null) {
-            return Err(OTHER_AUDIENCE);
-        }
-        let name = claims.get(&self.name_claim).and_then(Value::as_str).filter(|name| is_user_name(name));
-        let name = name.ok_or(SaslError::Token("it does not name a user"))?.to_owned();
-        Ok(Holder { name, left })
+        let name = claims.text(&self.name_claim).filter(|name| is_user_name(name));
+        let no_name = || Mismatch::no_name(&self.name_claim, claims.describe(&self.name_claim));
+        Ok(Holder { name: name.ok_or_else(no_name)?.to_owned(), left })
     }
 }
 
-fn rejection(error: Error) -> SaslError {
-    match error.kind() {
-        ErrorKind::InvalidSignature => SaslError::UnknownKey,
-        ErrorKind::InvalidIssuer => OTHER_ISSUER,
-        ErrorKind::InvalidAudience => OTHER_AUDIENCE,
-        ErrorKind::MissingRequiredClaim(claim) | ErrorKind::InvalidClaimFormat(claim) => match claim.as_str()
-        {
-            "iss" => OTHER_ISSUER,
-            "aud" => OTHER_AUDIENCE,
-            _ => NO_TOKEN,
-        },
-        _ => NO_TOKEN,
+/// Returns the position of the issuer that a token names. Only that issuer's keys can prove that it has signed the token.
+///
+/// # Errors
+/// The token names none of them.
+pub fn find_issuer(token: &str, issuers: &[&str]) -> Result<usize, SaslError> {
+    Ok(position_of_issuer(&unverified_claims(token)?, issuers)?)
+}
+
+fn position_of_issuer(claims: &Claims, issuers: &[&str]) -> Result<usize, Mismatch> {
+    let position = issuers.iter().position(|issuer| claims.text("iss") == Some(issuer));
+    position.ok_or_else(|| Mismatch::new(Field::Issuer, claims.get("iss"), issuers))
+}
+
+fn unverified_claims(token: &str) -> Result<Claims, SaslError> {
+    insecure_decode_claims::<Map<String, Value>>(token).map(Claims::from).map_err(|_| NO_TOKEN)
+}
+
+/// Rejects a token that declares another purpose, such as `logout+jwt` (RFC 8725, section 3.11).
+fn check_type(header: &Header) -> Result<(), Mismatch> {
+    let Some(declared) = &header.typ else { return Ok(()) };
+    let media_type = declared.to_ascii_lowercase();
+    let subtype = media_type.strip_prefix("application/").unwrap_or(&media_type);
+    if subtype.ends_with("+jwt") && subtype != ACCESS_TOKEN {
+        return Err(Mismatch::new(Field::Type, Some(&declared.as_str().into()), &[ACCESS_TOKEN, "JWT"]));
     }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -251,24 +264,58 @@ mod tests {
         };
         assert_eq!(check(&strict, with("aud", "kafka".into())), Ok("alice".into()));
         for (name, value, why) in [
-            ("iss", json!("them"), "it is from another issuer (iss)"),
-            ("iss", json!(null), "it is from another issuer (iss)"),
-            ("aud", json!("web"), "it is for another audience (aud)"),
-            ("aud", json!(null), "it is for another audience (aud)"),
+            ("iss", json!("them"), r#"it is from another issuer (iss is "them", expected "us")"#),
+            ("iss", json!(null), r#"it is from another issuer (iss is null, expected "us")"#),
+            ("aud", json!(["web"]), r#"it is for another audience (aud is ["web"], expected "kafka")"#),
+            ("aud", json!(null), r#"it is for another audience (aud is null, expected "kafka")"#),
             ("exp", json!("1100"), "it has no expiration time (exp)"),
             ("exp", json!(-1e300), "it has expired"),
             ("nbf", json!(1031), "it is not valid yet (nbf)"),
-            ("sub", json!(""), "it does not name a user"),
-            ("sub", json!(7), "it does not name a user"),
+            ("sub", json!(""), r#"it does not name a user (sub is "", expected a user name)"#),
+            ("sub", json!(7), "it does not name a user (sub is 7, expected a user name)"),
         ] {
-            assert_eq!(check(&strict, with(name, value)), Err(SaslError::Token(why)));
+            let error = check(&strict, with(name, value)).unwrap_err();
+            assert_eq!(error.to_string(), format!("The token is not accepted: {why}."));
         }
         assert_eq!(check(&strict, with("exp", json!(1e300))), Ok("alice".into()));
         // As in Kafka: it may be meant for another service of the same issuer.
-        assert_eq!(
-            check(&rules("sub"), good.clone()),
-            Err(SaslError::Token("it is for another audience (aud)"))
-        );
+        let error = check(&rules("sub"), good.clone()).unwrap_err().to_string();
+        assert!(error.ends_with(r#"(aud is ["web","kafka"], expected none)."#), "{error}");
+    }
+
+    #[test]
+    fn a_token_for_another_service_is_rejected_as_such_even_if_no_key_verifies_it() {
+        let rules = TokenRules { issuer: Some("us".into()), audiences: vec!["kafka".into()], ..rules("sub") };
+        let check = |claims: Value| {
+            let token = Issuer::new().sign(&json!({"alg": "ES256"}), &claims.to_string());
+            rules.check(&token, &Issuer::new().keys(), at(1000)).unwrap_err()
+        };
+        assert!(check(json!({"iss": "them", "aud": "kafka"})).to_string().contains("another issuer"));
+        assert!(check(json!({"iss": "us"})).to_string().contains("aud is missing"));
+        assert_eq!(check(json!({"iss": "us", "aud": "kafka"})), SaslError::UnknownKey);
+    }
+
+    #[test]
+    fn a_token_that_declares_another_purpose_is_rejected() {
+        let issuer = Issuer::new();
+        let is_accepted = |typ: &str| {
+            let token = issuer.sign(&json!({"alg": "ES256", "typ": typ}), r#"{"exp": 1100, "sub": "alice"}"#);
+            rules("sub").check(&token, &issuer.keys(), at(1000)).is_ok()
+        };
+        assert!(["JWT", "JOSE", "at+jwt", "application/AT+JWT"].into_iter().all(is_accepted));
+        assert!(!["logout+jwt", "application/secevent+JWT", "id_token+jwt"].into_iter().any(is_accepted));
+    }
+
+    #[test]
+    fn only_a_verified_address_names_a_user() {
+        let issuer = Issuer::new();
+        let check = |is_verified: bool| {
+            let claims = json!({"exp": 1100, "email": "a@b", "email_verified": is_verified});
+            let token = issuer.sign(&json!({"alg": "ES256"}), &claims.to_string());
+            rules("email").check(&token, &issuer.keys(), at(1000))
+        };
+        assert_eq!(check(true).unwrap().name, "a@b");
+        assert!(check(false).unwrap_err().to_string().contains("email is not verified"));
     }
 
     #[test]

@@ -4,18 +4,54 @@
 
 use std::fmt;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
 
 use chronik_admin_types::ErrorCode::{NoToken, ProviderUnavailable, TooManyFailures};
+use chronik_admin_types::v1::MAX_HEAD;
 use chronik_admin_types::{API_KEY_HEADER, Problem};
 use chronik_config::ApiKey;
 use chronik_login::{Login, LoginError};
 use chronik_util::text_file;
 use reqwest::RequestBuilder;
 
+use super::AdminError;
+use crate::process::signals::Deferral;
+
 /// The title of a problem with which a node has rejected a request that had a token.
 pub(super) const TOKEN_REJECTED: &str = "Token rejected";
 /// The title of a problem of this machine: it has no token to send.
 pub(super) const NO_TOKEN: &str = "No token";
+/// The remedy for a token that does not fit into a request.
+pub(super) const SHRINK_TOKEN: &str = "have the provider put fewer groups or roles into the token";
+/// The largest token, in bytes. The rest of a request's head is for its path and its other headers.
+const MAX_TOKEN_BYTES: usize = MAX_HEAD - 4 * 1024;
+
+/// The number of this process's refreshes.
+static REFRESHES: AtomicUsize = AtomicUsize::new(0);
+
+/// A refresh of a login's token. The process must outlast it, because the provider may have replaced the refresh token.
+pub(in crate::admin) struct Refresh {
+    _signals: Deferral,
+}
+
+impl Refresh {
+    fn begin() -> Self {
+        let signals = Deferral::new();
+        REFRESHES.fetch_add(1, SeqCst);
+        Self { _signals: signals }
+    }
+
+    pub(in crate::admin) fn is_in_flight() -> bool {
+        REFRESHES.load(SeqCst) > 0
+    }
+}
+
+impl Drop for Refresh {
+    fn drop(&mut self) {
+        REFRESHES.fetch_sub(1, SeqCst);
+    }
+}
 
 /// The source of a client's secret.
 #[derive(Debug, Clone)]
@@ -74,6 +110,17 @@ impl Secret {
 }
 
 impl super::AdminClient {
+    /// Authenticates with a token that a provider has just issued, instead of any other credential.
+    ///
+    /// # Errors
+    /// If no node could accept the token.
+    pub fn with_provider_token(self, token: &str) -> Result<Self, AdminError> {
+        match provider_token(token) {
+            Ok(token) => Ok(self.with_credential(Credential::Token(token))),
+            Err(problem) => Err(AdminError::Unauthorized { url: self.cluster(), problem }),
+        }
+    }
+
     /// Returns the secret for a request to a node.
     pub(super) async fn secret(&self, node: &str) -> Result<Secret, Box<Problem>> {
         self.secret_other_than(node, None).await
@@ -99,24 +146,33 @@ impl super::AdminClient {
         let token = match &self.credential {
             None => return Ok(Secret::None),
             Some(Credential::Key(key)) => return Ok(Secret::Key(key.clone())),
-            Some(Credential::Token(token)) => Ok(token.clone()),
+            Some(Credential::Token(token)) => token.clone(),
             Some(Credential::TokenFile(path)) => text_file::read(path)
                 .map_err(|error| error.to_string())
                 .and_then(|text| Ok(Token::parse(&text)?))
                 .map_err(|cause| {
                     let detail = format!("cannot use the token in {}: {cause}", path.display());
                     no_token(detail, "check CHRONIK_ADMIN_TOKEN_FILE")
-                }),
+                })?,
             Some(Credential::Login(login)) => {
-                Token::parse(&login.token(node, rejected).await.map_err(login_problem)?).map_err(|cause| {
-                    let hint = "have it issue JWT access tokens for the admin API's audience; it may need \
-                                --audience or --resource in chronikctl context login";
-                    no_token(format!("cannot use the provider's token: {cause}"), hint)
-                })
+                provider_token(&login.token(node, rejected, Refresh::begin).await.map_err(login_problem)?)?
             }
         };
-        Ok(Secret::Token(token?))
+        // A node would close the connection, and its response might not arrive.
+        if token.0.len() > MAX_TOKEN_BYTES {
+            let detail = format!("the token has {} bytes, and nodes accept {MAX_TOKEN_BYTES}", token.0.len());
+            return Err(no_token(detail, SHRINK_TOKEN).into());
+        }
+        Ok(Secret::Token(token))
     }
+}
+
+fn provider_token(text: &str) -> Result<Token, Box<Problem>> {
+    Token::parse(text).map_err(|cause| {
+        let hint = "have it issue JWT access tokens for the admin API's audience; it may need --scope, --audience or \
+                    --resource in chronikctl context login";
+        no_token(format!("cannot use the provider's token: {cause}"), hint).into()
+    })
 }
 
 fn no_token(detail: String, hint: &str) -> Problem {

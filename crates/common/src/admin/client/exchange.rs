@@ -13,6 +13,7 @@ use reqwest::header::HeaderMap;
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
+use super::credential::SHRINK_TOKEN;
 use super::error::{AdminError, Attempt};
 use super::transport::{failure, with_proxy};
 use crate::process::{job, signals};
@@ -36,7 +37,7 @@ pub(super) enum Reply<T> {
     GatewayError(Attempt),
     /// The node returned a problem.
     Problem { url: String, problem: Box<Problem> },
-    /// The response did not come from a Chronik node.
+    /// The response did not come from a Chronik node, or a signal has prevented the request.
     Strange(AdminError),
 }
 
@@ -167,6 +168,11 @@ fn gateway_error(url: String, status: StatusCode) -> Attempt {
 }
 
 fn problem(status: StatusCode, body: &[u8]) -> Option<Box<Problem>> {
+    if status == StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE {
+        let detail = "the headers of the request are too large for the node, or for a proxy before it";
+        let hint = format!("{SHRINK_TOKEN}, or raise the proxy's limit");
+        return Some(Box::new(Problem::new(431, ProxyLimit, "Request too large", detail, hint)));
+    }
     let problem = serde_json::from_slice::<Problem>(body).ok()?;
     Some(Box::new(Problem { status: status.as_u16(), ..problem }))
 }

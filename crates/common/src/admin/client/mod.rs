@@ -43,7 +43,7 @@ use self::transport::Transport;
 use crate::process::signals;
 
 pub(super) use changes::Changes;
-pub(super) use credential::{Credential, Token};
+pub(super) use credential::{Credential, Refresh, Token};
 pub use endpoint::Query;
 pub use error::{AdminError, Attempt};
 pub use stream::{EventItem, StreamEvent, Subscription, WatchItem};
@@ -131,7 +131,7 @@ impl AdminClient {
             let mut unreachable = Vec::new();
             let mut refused = None;
             for (index, url) in self.in_order() {
-                match self.request(url, path, reqwest::Client::get, json, &mut rounds).await {
+                match self.request(url, path, reqwest::Client::get, json, &mut rounds, false).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) | Reply::Lost(attempt) | Reply::GatewayError(attempt) => {
                         unreachable.push(attempt);
@@ -190,10 +190,8 @@ impl AdminClient {
             let mut unreachable = Vec::new();
             let mut refused = None;
             for (index, url) in self.in_order() {
-                if is_change && lost.is_none() && signals::received().is_some() {
-                    return Err(AdminError::Interrupted);
-                }
-                let error = match self.request(url, path, request, json, &mut rounds).await {
+                let is_new_change = is_change && lost.is_none();
+                let error = match self.request(url, path, request, json, &mut rounds, is_new_change).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) => {
                         unreachable.push(attempt);
@@ -228,6 +226,7 @@ impl AdminClient {
         }
     }
 
+    /// A new change is not sent after a signal, which may also arrive while the token is refreshed.
     async fn request<T>(
         &self,
         url: &AdminUrl,
@@ -235,14 +234,18 @@ impl AdminClient {
         request: impl Fn(&reqwest::Client, reqwest::Url) -> RequestBuilder,
         decode: Decode<T>,
         rounds: &mut Rounds,
+        is_new_change: bool,
     ) -> Reply<T> {
         let name = url.to_string();
         let route = match url.route(path) {
             Ok(route) => route,
             Err(cause) => return Reply::NotSent(Attempt { url: name, cause }),
         };
-        let (mut secret, mut may_repeat) = (self.secret(&name).await, true);
+        let mut secret = self.secret(&name).await;
         let (reply, headers) = loop {
+            if is_new_change && signals::received().is_some() {
+                return Reply::Strange(AdminError::Interrupted);
+            }
             let sent = match secret {
                 Ok(secret) => secret,
                 Err(problem) => return Reply::Problem { url: name, problem },
@@ -252,9 +255,10 @@ impl AdminClient {
                 (Reply::Problem { problem, .. }, headers) => (problem, headers),
                 other => break other,
             };
-            if std::mem::take(&mut may_repeat)
+            if rounds.may_replace_token()
                 && let Some(successor) = self.successor(&name, &sent, &problem).await.transpose()
             {
+                rounds.note_replaced_token();
                 secret = successor;
                 continue;
             }

@@ -130,7 +130,7 @@ impl AdminClient {
         loop {
             let (mut unreachable, mut refused) = (Vec::new(), None);
             for (index, url) in self.in_order() {
-                let uncertain = match self.request(url, path, request, decode, &mut rounds).await {
+                let uncertain = match self.request(url, path, request, decode, &mut rounds, false).await {
                     Reply::Received(response) => return Ok(self.note_response(index, response)),
                     Reply::NotSent(attempt) => {
                         unreachable.push(attempt);

@@ -23,12 +23,23 @@ pub(super) struct Rounds {
     backoff: Backoff,
     /// Whether a balancer has failed to reach a serving node in this round, or a node lacks a signing key.
     may_recover: bool,
+    has_replaced_token: bool,
 }
 
 impl Rounds {
     pub(super) fn new() -> Self {
         let deadline = Instant::now() + BALANCER_TIMEOUT;
-        Self { deadline, backoff: Backoff::GROWING, may_recover: false }
+        Self { deadline, backoff: Backoff::GROWING, may_recover: false, has_replaced_token: false }
+    }
+
+    /// A request replaces a rejected token only once. Each new token with an unknown key would await another fetch.
+    pub(super) fn may_replace_token(&self) -> bool {
+        !self.has_replaced_token
+    }
+
+    /// The new token gets the whole time, so that the node can fetch the keys for it.
+    pub(super) fn note_replaced_token(&mut self) {
+        (self.has_replaced_token, self.deadline) = (true, Instant::now() + BALANCER_TIMEOUT);
     }
 
     pub(super) fn note<T>(&mut self, reply: &Reply<T>, headers: &HeaderMap) {

@@ -4,8 +4,10 @@
 
 use std::time::Duration;
 
+use chronik_util::retry::Backoff;
+
 use super::{CommandError, Console, Report};
-use crate::admin::client::{AdminError, Changes};
+use crate::admin::client::{AdminError, Changes, Refresh};
 use crate::process::signals::{self, Signal};
 
 /// The code of the problem that an interrupted command prints with `-o json`.
@@ -19,13 +21,17 @@ pub async fn supervise(
     command: impl Future<Output = Result<Report, CommandError>>,
 ) -> Result<Report, CommandError> {
     signals::install().map_err(|error| CommandError::Internal(format!("cannot handle signals: {error}")))?;
-    let error = tokio::select! {
+    let result = tokio::select! {
         biased;
-        result = command => match result {
-            Err(error) if signals::received().is_some() => Some(error),
-            result => return result,
-        },
+        result = command => Some(result),
         () = expiry(console) => None,
+    };
+    // A refresh is a task of its own, and outlives a request that is cancelled.
+    Backoff::POLL.until(|| !Refresh::is_in_flight()).await;
+    let error = match result {
+        Some(Err(error)) if signals::received().is_some() => Some(error),
+        Some(result) => return result,
+        None => None,
     };
     // The dashboard sends its changes in tasks of their own.
     while Changes::of_process().in_flight > 0 {

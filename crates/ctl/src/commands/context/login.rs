@@ -1,21 +1,24 @@
 //! `context login` and `context logout`: a person's single sign-on for one context.
 //!
-//! Must never: take the provider from a node, which could then obtain tokens that are meant for another service.
+//! Must never: take the provider from a node, which could then obtain tokens that are meant for another service; or store
+//! a token that the cluster has not accepted.
 
 use std::path::PathBuf;
 
 use chronik_admin_types::ErrorCode::{LoginFile, NoToken, ProviderUnavailable, Usage};
 use chronik_admin_types::v1::LIST_NODES;
-use chronik_common::admin::AdminError;
 use chronik_common::admin::command::{CommandError, CommonArgs, Report};
-use chronik_login::{LoginError, Logout, Prompt, Provider};
+use chronik_common::admin::{AdminClient, AdminError};
+use chronik_login::{Approval, LoginError, Logout, PendingLogin, Prompt, Provider};
 use chronik_util::screen::visible;
 use clap::Args;
 
 use crate::support::INCOMPLETE;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::contexts::{Contexts, File, InUse, choose, make_absolute, overlay, unknown};
+use crate::support::contexts::{
+    CREDENTIAL_VARIABLES, Context, Contexts, File, InUse, choose, make_absolute, overlay, unknown,
+};
 
 /// The arguments of `context login`.
 #[derive(Debug, Clone, Default, Args)]
@@ -32,9 +35,13 @@ pub struct LoginArgs {
     #[arg(long, value_name = "URL", requires = "client_id")]
     pub issuer: Option<String>,
 
-    /// Id of the public client that is registered for chronikctl
+    /// Id of the client that is registered for chronikctl
     #[arg(long, value_name = "ID")]
     pub client_id: Option<String>,
+
+    /// File that holds the client's secret, for providers that need one
+    #[arg(long, value_name = "FILE")]
+    pub client_secret_file: Option<PathBuf>,
 
     /// Scopes to request, separated by commas, instead of openid and offline_access
     #[expect(clippy::doc_markdown, reason = "this is a help text")]
@@ -71,29 +78,35 @@ impl LoginArgs {
         contexts: &Contexts,
     ) -> Result<Report, CommandError> {
         let InUse { name, context, .. } = chosen(call, contexts, self.name.as_deref())?;
-        if let Some(path) = &mut self.issuer_ca_file {
+        for path in [&mut self.issuer_ca_file, &mut self.client_secret_file].into_iter().flatten() {
             make_absolute(path, call.session.environment.get("HOME"))?;
         }
         let nodes = context.urls()?.iter().map(ToString::to_string).collect();
-        let provider = self.provider(context.login)?;
+        let provider = self.provider(context.login.clone())?;
+        let client = client(call, &name, context, &provider)?;
+        let pending = PendingLogin::begin(provider.clone()).await.map_err(failed)?;
+        let login = file.login(&name);
+        if let Logout::NotRevoked(error) = login.log_out().await.map_err(failed)? {
+            call.note(&visible(&format!("The earlier token is deleted here, but not revoked: {error}")));
+        }
+        let Prompt { url, code } = pending.prompt();
         let console = call.session.console;
-        let show = |Prompt { url, code }| {
-            console.note(&format!(
-                "To log in, open {} and confirm the code {}",
-                visible(&url),
-                visible(&code)
-            ));
-        };
-        file.login(&name).log_in(provider.clone(), nodes, &show).await.map_err(failed)?;
+        console.note(&format!("To log in, open {} and confirm the code {}", visible(&url), visible(&code)));
+        let approval = pending.approval(nodes).await.map_err(failed)?;
 
-        // The approval can take minutes, in which another command may have changed the contexts.
-        let mut contexts = file.read()?;
-        let Some(context) = contexts.contexts.get_mut(&name) else { return Err(unknown(&name, &contexts)) };
-        context.login = Some(provider);
-        let in_use = InUse { name, context: context.clone(), named_by_flag: true };
-        file.write(&contexts)?;
-        check(call, &in_use).await?;
-        Ok(Report::new(format!("Logged in to context \"{}\".\n", visible(&in_use.name))))
+        let completion = async {
+            // The settings are kept even if the cluster rejects the token, so that the next login can amend them.
+            save_provider(file, &name, provider)?;
+            check(client, &approval).await?;
+            login.store(&approval).await.map_err(failed)
+        };
+        if let Err(error) = completion.await {
+            // No copy of the token remains, so a failure to revoke it needs no report.
+            let _ = approval.revoke().await;
+            call.note(&format!("You are not logged in to context \"{}\".", visible(&name)));
+            return Err(error);
+        }
+        Ok(Report::new(format!("Logged in to context \"{}\".\n", visible(&name))))
     }
 
     /// Applies the flags to the saved settings. `--issuer` discards them, because they belong to their issuer.
@@ -105,6 +118,7 @@ impl LoginArgs {
         Ok(Provider {
             issuer: base.issuer,
             client_id: self.client_id.unwrap_or(base.client_id),
+            client_secret_file: self.client_secret_file.or(base.client_secret_file),
             scopes: if self.scope.is_empty() { base.scopes } else { self.scope },
             audience: self.audience.or(base.audience),
             resource: self.resource.or(base.resource),
@@ -113,18 +127,31 @@ impl LoginArgs {
     }
 }
 
-/// Fails if the cluster rejects the new token. A cluster that does not respond does not undo the login.
-async fn check(call: &Call<'_>, in_use: &InUse) -> Result<(), CommandError> {
-    let client = CommonArgs::default().client(&overlay(call.session.environment.clone(), in_use)?)?;
-    match client.fetch(&LIST_NODES, [], &[]).await {
-        Ok(_) => {}
-        Err(error @ AdminError::Unauthorized { .. }) => return Err(error.into()),
-        Err(error) => {
-            let warning = format!("Warning: the cluster has not confirmed the login: {error}");
-            call.note(&visible(&warning));
-        }
-    }
-    Ok(())
+/// Returns a client for the nodes of a context, without any key or token that the context or a variable has.
+fn client(
+    call: &Call<'_>,
+    name: &str,
+    context: Context,
+    provider: &Provider,
+) -> Result<AdminClient, CommandError> {
+    let environment =
+        CREDENTIAL_VARIABLES.iter().fold(call.session.environment.clone(), |all, name| all.without(name));
+    let context = Context { api_key_file: None, login: Some(provider.clone()), ..context };
+    let in_use = InUse { name: name.to_owned(), context, named_by_flag: true };
+    CommonArgs::default().client(&overlay(environment, &in_use)?)
+}
+
+/// Reads the contexts again, because another command may have changed them during the approval.
+fn save_provider(file: &File, name: &str, provider: Provider) -> Result<(), CommandError> {
+    let mut contexts = file.read()?;
+    let Some(context) = contexts.contexts.get_mut(name) else { return Err(unknown(name, &contexts)) };
+    context.login = Some(provider);
+    file.write(&contexts)
+}
+
+/// Fails unless a node accepts the new token.
+async fn check(client: AdminClient, approval: &Approval) -> Result<(), AdminError> {
+    client.with_provider_token(approval.access_token())?.fetch(&LIST_NODES, [], &[]).await.map(drop)
 }
 
 impl LogoutArgs {
@@ -172,7 +199,7 @@ fn chosen(call: &Call<'_>, contexts: &Contexts, name: Option<&str>) -> Result<In
 
 fn failed(error: LoginError) -> CommandError {
     let (code, exit_code) = match error {
-        LoginError::Settings(_) => (Usage, 2),
+        LoginError::Settings(_) | LoginError::SecretFile { .. } => (Usage, 2),
         LoginError::Unavailable { .. } => (ProviderUnavailable, 1),
         LoginError::Busy | LoginError::File { .. } => (LoginFile, 1),
         _ => (NoToken, 4),

@@ -292,6 +292,8 @@ fn show(contexts: &Contexts, args: ShowArgs) -> Result<Report, CommandError> {
                 ("Login issuer", provider.issuer.clone()),
                 ("Login client", provider.client_id.clone()),
             ]);
+            let secret_file = provider.client_secret_file.as_ref();
+            rows.extend(secret_file.map(|path| ("Login secret file", path.display().to_string())));
         }
         facts(&rows)
     };

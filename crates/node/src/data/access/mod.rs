@@ -10,6 +10,7 @@ mod quotas;
 mod tokens;
 mod users;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode;
@@ -34,8 +35,8 @@ pub struct Access {
     pub meters: Arc<Meters>,
     /// Checks the tokens of Kafka clients; `None` if no tokens are accepted.
     pub tokens: Option<Arc<Tokens>>,
-    /// The same for the admin API.
-    pub admin_tokens: Option<Arc<Tokens>>,
+    /// The same for the admin API, by the name of the issuer.
+    pub admin_tokens: BTreeMap<Option<String>, Arc<Tokens>>,
 }
 
 impl Access {
@@ -43,8 +44,9 @@ impl Access {
     pub fn new(context: Arc<Context>, audit: Audit) -> Self {
         let acls = Acls::new(&context.live_config.get().acl, &context.metadata.image());
         let tokens = context.config.oauthbearer.clone().map(|config| Arc::new(Tokens::new(config)));
+        let issuers = OidcConfig::of(&context.config).into_iter().flat_map(|oidc| &oidc.issuers);
         let admin_tokens =
-            OidcConfig::of(&context.config).map(|oidc| Arc::new(Tokens::new(oidc.tokens.clone())));
+            issuers.map(|it| (it.name.clone(), Arc::new(Tokens::new(it.tokens.clone())))).collect();
         Self { context, audit, acls, meters: Arc::default(), tokens, admin_tokens }
     }
 }

@@ -3,6 +3,8 @@
 //!
 //! Must never: drop the known keys because new ones cannot be had.
 
+use std::collections::VecDeque;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +36,8 @@ const ADDRESS_INTERVAL: Duration = Duration::from_hours(1);
 const PAUSE: Duration = Duration::from_secs(10);
 /// How long a token with an unknown key waits for new keys. Under pressure, a login may take only ten seconds.
 const REFRESH_WAIT: Duration = Duration::from_secs(5);
+/// The most tokens with unknown keys whose arrival is remembered.
+const MAX_ARRIVALS: usize = 256;
 
 /// Checks tokens.
 pub struct Tokens {
@@ -42,6 +46,8 @@ pub struct Tokens {
     keys: Mutex<Option<Arc<KeySet>>>,
     /// Notified when a client shows a token whose key is not known: the issuer may have new keys.
     unknown: Notify,
+    /// The hashes of the last such tokens, and when each first arrived.
+    arrivals: Mutex<VecDeque<(u64, Instant)>>,
     /// When the last successful attempt to read the keys began.
     refreshed: watch::Sender<Option<Instant>>,
     /// Why the last attempt failed; `None` if it succeeded.
@@ -55,6 +61,7 @@ impl Tokens {
             config,
             keys: Mutex::default(),
             unknown: Notify::new(),
+            arrivals: Mutex::default(),
             refreshed: watch::Sender::new(None),
             error: Mutex::default(),
         }
@@ -72,19 +79,33 @@ impl Tokens {
     }
 
     /// Checks a token. The issuer may have rotated its keys, so a token with an unknown key is rejected only by keys
-    /// that were read after it arrived. It waits at most `wait` for them.
+    /// that were read after it first arrived. It waits at most `wait` for them.
     pub async fn verify(&self, token: &str, wait: Duration) -> Result<(Holder, Claims), SaslError> {
-        let arrived = Some(Instant::now());
+        let arrived = Instant::now();
         match self.check(token) {
             Err(SaslError::UnknownKey) => self.unknown.notify_one(),
             checked => return checked,
         }
+        let first_arrived = self.first_arrival(token, arrived);
         let mut refreshed = self.refreshed.subscribe();
-        let is_fresh = timeout(wait, refreshed.wait_for(|began| *began >= arrived)).await.is_ok();
+        let _ = timeout(wait, refreshed.wait_for(|began| *began >= Some(arrived))).await;
+        let is_fresh = *refreshed.borrow() >= Some(first_arrived);
         match self.check(token) {
             Err(SaslError::UnknownKey) if !is_fresh => Err(SaslError::KeysNotRefreshed),
             checked => checked,
         }
+    }
+
+    /// A client that repeats its request must get a verdict, even if the keys are only ever read between its attempts.
+    fn first_arrival(&self, token: &str, now: Instant) -> Instant {
+        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(token);
+        let mut arrivals = self.arrivals.lock();
+        if let Some((_, first)) = arrivals.iter().find(|(known, _)| *known == hash) {
+            return *first;
+        }
+        arrivals.truncate(MAX_ARRIVALS - 1);
+        arrivals.push_front((hash, now));
+        now
     }
 
     fn check(&self, token: &str) -> Result<(Holder, Claims), SaslError> {
@@ -113,8 +134,9 @@ impl Tokens {
 
     /// Like [`Self::start`], for the admin API. It returns at once, because API keys must work without the issuer.
     /// Failures are reported as those of any other task.
-    pub fn start_for_admins(self: &Arc<Self>, tasks: &Tasks) {
-        tasks.spawn("admin token keys", self, |tokens, task| {
+    pub fn start_for_admins(self: &Arc<Self>, issuer: Option<&str>, tasks: &Tasks) {
+        let name = format!("admin token keys{}", issuer.map_or_default(|name| format!(" of {name}")));
+        tasks.spawn(&name, self, |tokens, task| {
             let url = tokens.config.keys.clone();
             tokens.run(task, move |task, renewed| {
                 task.record(
@@ -156,7 +178,7 @@ impl Tokens {
 
     async fn load(&self, known: &mut Vec<u8>) -> anyhow::Result<()> {
         let began = Instant::now();
-        let text = read(&self.config.keys).await?;
+        let text = read(&self.config).await?;
         if known.is_empty() || text != *known {
             let keys = KeySet::parse(&text)?;
             *self.keys.lock() = Some(Arc::new(keys));
@@ -168,9 +190,9 @@ impl Tokens {
     }
 }
 
-async fn read(url: &reqwest::Url) -> anyhow::Result<Vec<u8>> {
+async fn read(OAuthBearerConfig { keys: url, ca_file, .. }: &OAuthBearerConfig) -> anyhow::Result<Vec<u8>> {
     if url.scheme() != "file" {
-        return Ok(download(url, TIMEOUT, LARGEST).await?);
+        return Ok(download(url, ca_file.as_deref(), TIMEOUT, LARGEST).await?);
     }
     let path = url.to_file_path().map_err(|()| anyhow!("the URL is not a local file path"))?;
     let file = tokio::fs::File::open(&path).await?;
@@ -194,13 +216,17 @@ mod tests {
     const KEYS: &str = r#"{"keys": [{"kty": "EC", "crv": "P-256", "x": "f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU", "y": "x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}]}"#;
     const KNOWN: SaslError = SaslError::Token("it has expired");
 
+    fn with_keys_in(path: &std::path::Path) -> Tokens {
+        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
+        let keys = reqwest::Url::from_file_path(path).unwrap();
+        Tokens::new(OAuthBearerConfig { keys, ca_file: None, rules })
+    }
+
     #[tokio::test]
     async fn keys_are_read_again_and_kept_while_there_are_no_new_ones() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("jwks.json");
-        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
-        let tokens =
-            Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
+        let tokens = with_keys_in(&path);
         let mut known = Vec::new();
         assert!(tokens.renew(&mut known).await.unwrap_err().starts_with("No such file"));
         assert_eq!(tokens.check(TOKEN), Err(SaslError::NoKeys));
@@ -229,9 +255,7 @@ mod tests {
     async fn a_token_with_a_new_key_waits_for_the_refresh() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("jwks.json");
-        let rules = TokenRules { issuer: None, audiences: Vec::new(), name_claim: "sub".into() };
-        let tokens =
-            Tokens::new(OAuthBearerConfig { keys: reqwest::Url::from_file_path(&path).unwrap(), rules });
+        let tokens = with_keys_in(&path);
         let (old_keys, mut known) = (KEYS.replace("f83OJ3D2", "f83OJ3D3"), Vec::new());
         std::fs::write(&path, &old_keys).unwrap();
         tokens.renew(&mut known).await.unwrap();
@@ -244,10 +268,20 @@ mod tests {
             };
             assert_eq!(tokio::join!(tokens.holder(TOKEN), refresh).0, Err(expected));
         }
+    }
 
-        std::fs::write(&path, &old_keys).unwrap();
-        tokens.renew(&mut known).await.unwrap();
-        tokio::time::pause();
-        assert_eq!(tokens.holder(TOKEN).await, Err(SaslError::KeysNotRefreshed), "the client tries again");
+    #[tokio::test(start_paused = true)]
+    async fn a_token_is_rejected_by_keys_that_were_read_between_two_of_its_attempts() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("jwks.json");
+        std::fs::write(&path, KEYS.replace("f83OJ3D2", "f83OJ3D3")).unwrap();
+        let tokens = with_keys_in(&path);
+        for expected in [SaslError::KeysNotRefreshed, SaslError::UnknownKey] {
+            tokens.renew(&mut Vec::new()).await.unwrap();
+            sleep(FILE_INTERVAL).await;
+            assert_eq!(tokens.holder(TOKEN).await, Err(expected));
+        }
+        let other = TOKEN.replace("DtEh", "DtEi");
+        assert_eq!(tokens.holder(&other).await, Err(SaslError::KeysNotRefreshed));
     }
 }
