@@ -22,6 +22,14 @@ struct Parameters {
 
 pub(super) fn check(call: &Call) -> Result<AclDecision, ApiError> {
     let Parameters { principal, host, operation, resource_type, name } = filter::read(call)?;
+    // A bound caller that names no principal checks its own requests.
+    let (principal, host) = match call.caller.view.as_ref().filter(|_| principal.is_none()) {
+        Some(view) => {
+            let own = view.who();
+            (Some(own.principal.to_owned()), host.or_else(|| Some(own.host.to_owned())))
+        }
+        None => (principal, host),
+    };
     let (Some(mut principal), Some(operation), Some(resource_type), Some(name)) =
         (principal, operation, resource_type, name)
     else {

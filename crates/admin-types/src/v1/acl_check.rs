@@ -18,7 +18,7 @@ pub const CHECK_ACLS: Endpoint<(), AclDecision, 0> = Endpoint::read(
      role can check its own principal.",
 )
 .query(&[
-    ("principal", "required; such as User:alice"),
+    ("principal", "such as User:alice; a bound caller can omit it to check itself at its own address"),
     ("host", "the client's IP address; by default, one that no entry names"),
     ("operation", "required; such as read, but not all"),
     ("resource_type", "required; topic, group, cluster, transactional_id, delegation_token or user"),
