@@ -21,7 +21,7 @@ from test_chronikctl import ctl, ctl_json
 pytestmark = pytest.mark.timeout(120)
 
 DIFFERS = 10
-NOTHING = "topics: []\nusers: []\nacls: []\nquotas: []\n"
+NOTHING = "scope: cluster\ntopics: []\nusers: []\nacls: []\nquotas: []\n"
 SHOP = """\
 topics:
   - name: orders
@@ -87,7 +87,7 @@ def run(cluster, home, command, text="", **variables):
 
 @pytest.mark.smoke
 def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare --show-passwords")
     original = state(node)
     assert original["topics"] == {
         "orders": (2, {"retention.ms": "-1"}),
@@ -106,7 +106,7 @@ def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
         assert state(target)["topics"] == {}
         here = f"--prune --cluster-id={cluster_id(target)}"
         assert len(ctl_json(target, f"diff -f {files[0]} {here}", DIFFERS)["changes"]) == 7
-        applied = ctl_json(target, f"apply -f {files[0]} {here} --prepare")["changes"]
+        applied = ctl_json(target, f"apply -f {files[0]} {here} --prepare --show-passwords")["changes"]
         assert {change["status"] for change in applied} == {"done"}
         assert [change["name"] for change in applied if change.get("password")] == ["alice"]
         assert state(target) == original
@@ -119,7 +119,7 @@ def test_an_export_recreates_the_state_on_an_empty_cluster(node, tmp_path):
 
 
 def test_records_and_objects_are_deleted_only_when_confirmed(single, node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare --show-passwords")
     before = state(node)
     single.wait_in_sync("orders")
     with wire.Connection(node.address) as connection:
@@ -131,8 +131,8 @@ def test_records_and_objects_are_deleted_only_when_confirmed(single, node, tmp_p
     (change,) = ctl_json(node, f"apply -f {file} --dry-run")["changes"]
     assert change["dry_run"]["effect"]["records"] == 1
     assert "pass --yes to apply 1 change and delete records of 1 topic" in node.ctl("apply", "-f", file).stderr
-    assert "--prune needs the id" in node.ctl("apply", "-f", file, "--prune", "--yes").stderr
-    prune = f"apply -f {file} --prune --cluster-id={cluster_id(node)}"
+    assert "--prune needs the id" in node.ctl("apply", "-f", file, "--prune", "--scope", "cluster", "--yes").stderr
+    prune = f"apply -f {file} --prune --scope cluster --cluster-id={cluster_id(node)}"
     ctl(node, prune, 2)
     for guard in ("read-only", "protected"):
         assert run(single, tmp_path, f"context add {guard} --admin http://{node.at('admin')} --{guard}").returncode == 0
@@ -162,7 +162,7 @@ def test_compaction_starts_only_when_confirmed(node, tmp_path):
 def held_apply(single, tmp_path, held_method, *flags):
     """Starts an apply that creates bob and then deletes the rest, through a proxy that withholds a response about users."""
     (node,) = single.nodes
-    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare --show-passwords")
     held, released = threading.Event(), threading.Event()
 
     class Proxy(http.server.BaseHTTPRequestHandler):
@@ -180,12 +180,13 @@ def held_apply(single, tmp_path, held_method, *flags):
                 self.end_headers()
                 self.wfile.write(body)
 
-        do_GET = do_POST = do_DELETE = forward
+        do_GET = do_POST = do_PATCH = do_DELETE = forward
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Proxy) as proxy:
         threading.Thread(target=proxy.serve_forever, args=(0.02,)).start()
         file = write(tmp_path, NOTHING.replace("users: []", "users: [bob]"))
-        command = [clusters.ctl_binary(), "apply", "-f", file, "--prune", "--yes", f"--cluster-id={cluster_id(node)}", *flags]
+        command = [clusters.ctl_binary(), "apply", "-f", file, "--prune", "--yes", "--show-passwords", *flags]
+        command.append(f"--cluster-id={cluster_id(node)}")
         variables = environment(single, CHRONIK_ADMIN_URL=f"http://127.0.0.1:{proxy.server_port}")
         with subprocess.Popen(command, env=variables, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
             try:
@@ -214,6 +215,15 @@ def test_sigterm_waits_for_the_password_in_flight(single, node, tmp_path):
     assert "orders" in state(node)["topics"]
 
 
+def test_an_acl_entry_may_be_gone_before_its_deletion(single, node, tmp_path):
+    with held_apply(single, tmp_path, "POST") as (process, released):
+        ctl(node, "acl delete --principal User:alice --yes")
+        released.set()
+        stdout, stderr = process.communicate()
+    assert process.returncode == 0, stdout + stderr
+    assert state(node) == {"topics": {}, "users": ["bob"], "acls": [], "quotas": []}
+
+
 def test_choices_ignore_case(node):
     assert ctl(node, "export --format TOML --only Topics") == ctl(node, "export --format toml --only topics")
     assert "NODE" in ctl(node, "top --once --view NODES")
@@ -224,8 +234,8 @@ def test_a_blocker_prevents_every_change(node, tmp_path, topic):
     ctl(node, "topic create orders --partitions 2")
     before = state(node)
     file = write(tmp_path, f"users: [bob]\ntopics:\n- name: new\n- {topic}\n")
-    ctl(node, f"apply -f {file} --dry-run", DIFFERS)
-    (blocker,) = ctl_json(node, f"apply -f {file}", 1)["blockers"]
+    ctl(node, f"apply -f {file} --show-passwords --dry-run", DIFFERS)
+    (blocker,) = ctl_json(node, f"apply -f {file} --show-passwords", 1)["blockers"]
     assert blocker.startswith(f"{file}:4: topics[1].")
     assert state(node) == before
 
@@ -248,18 +258,18 @@ def test_the_settings_of_groups_are_exported_compared_and_pruned(node, tmp_path)
     admin, group = AdminClient({"bootstrap.servers": node.address}), ConfigResource("group", "a b")
     assert admin.describe_configs([group])[group].result(30)["share.retry.backoff.ms"].value == "10000"
     for same in (file, write(tmp_path, ctl(node, "export --only groups --format toml"), "groups.toml")):
-        assert ctl_json(node, f"diff -f {same} --prune")["changes"] == []
+        assert ctl_json(node, f"diff -f {same} --prune --scope cluster")["changes"] == []
 
     file = write(tmp_path, text + "- {name: mail, config: {share.delivery.count.limit: 99}}")
     (blocker,) = ctl_json(node, f"apply -f {file}", 1)["blockers"]
     assert blocker.startswith(f"{file}:3: groups[1].name: ") and "from 2 to 25" in blocker
-    ctl(node, f"apply -f {write(tmp_path, 'groups: []')} --prune --yes --cluster-id={cluster_id(node)}")
+    ctl(node, f"apply -f {write(tmp_path, 'groups: []')} --prune --scope cluster --yes --cluster-id={cluster_id(node)}")
     assert node.admin("/admin/v1/group-configs")["groups"] == {}
 
 
 @session("export", "diff", "apply")
 def test_a_file_is_applied_in_a_terminal(single, node, tmp_path):
-    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare")
+    ctl(node, f"apply -f {write(tmp_path, SHOP)} --prepare --show-passwords")
     single.wait_in_sync("payments.v1")
     # The dry run knows a partition's records only once its leader serves it.
     until(
@@ -267,7 +277,8 @@ def test_a_file_is_applied_in_a_terminal(single, node, tmp_path):
     )
     write(
         tmp_path,
-        f'cluster_id: "{cluster_id(node)}"\ntopics:\n  - name: orders\n    partitions: 3\n    config: {{retention.ms: -1}}\n',
+        f'cluster_id: "{cluster_id(node)}"\nscope: cluster\n'
+        "topics:\n  - name: orders\n    partitions: 3\n    config: {retention.ms: -1}\n",
     )
     known = literals(single, tmp_path) | {f'"{cluster_id(node)}"': "<cluster-id>", cluster_id(node): "<cluster-id>"}
     with prompt(single, tmp_path) as terminal:

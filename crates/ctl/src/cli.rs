@@ -145,10 +145,10 @@ pub enum Command {
     Acl(AclCommand),
     /// Print the topics, schemas, users, ACLs, quotas and group settings as a YAML or TOML file
     Export(ExportArgs),
-    /// Compare a file with the cluster; exit with 10 if they differ
-    #[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f cluster.yaml --prune -o json"]))]
+    /// Compare files with the cluster; exit with 10 if they differ
+    #[command(after_help = help_end(&["diff -f cluster.yaml", "diff -f teams/payments --prune -o json"]))]
     Diff(FileArgs),
-    /// Change topics, schemas, users, ACLs, quotas and group settings to match a file
+    /// Change topics, schemas, users, ACLs, quotas and group settings to match files
     Apply(ApplyArgs),
     /// Create and renew certificates for nodes and clients
     #[command(subcommand)]

@@ -8,9 +8,9 @@ use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
 use chronik_admin_types::ErrorCode::{self, AclDenied};
 use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
-    Acls, CHECK_SCHEMAS, CheckSchemasRequest, DESCRIBE_TOPIC, Dependant, DependantKind, DependantsRequest,
-    GROUP_CONFIGS, LIST_QUOTAS, LIST_USERS, SchemaProposal, SchemaVerdict, SchemaVersion, TOPIC_CONFIGS,
-    TopicDefinition,
+    Acls, CHECK_ACLS, CHECK_SCHEMAS, CheckSchemasRequest, DESCRIBE_TOPIC, Dependant, DependantKind,
+    DependantsRequest, GROUP_CONFIGS, LIST_QUOTAS, LIST_USERS, SchemaProposal, SchemaVerdict, SchemaVersion,
+    TOPIC_CONFIGS, TopicDefinition, USER_DELETION, UserDeletion,
 };
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -18,7 +18,7 @@ use chronik_util::units::grouped;
 use futures::{StreamExt, stream};
 use strum::VariantArray;
 
-use super::state::{Section, State, Topic};
+use super::state::{Object, Section, State, Topic};
 use crate::support::table::word;
 use crate::support::{acl_pages, dependants, schemas as registry};
 
@@ -110,12 +110,28 @@ pub(super) async fn streams_applications(
     is_complete.then(|| list.affected.into_iter().filter(is_application).map(|it| it.name).collect())
 }
 
+/// Returns the further effects of deleting each user, or why they are unknown.
+pub(super) async fn user_deletions(
+    client: &AdminClient,
+    names: Vec<String>,
+) -> BTreeMap<String, Result<UserDeletion, String>> {
+    let preview = async |name: String| {
+        let effects = match client.fetch(&USER_DELETION, [&name], &[]).await {
+            // A node of version 2.6 lacks the route, and deletes only the password.
+            Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
+            response => response.map_err(|error| error.to_string()),
+        };
+        (name, effects)
+    };
+    stream::iter(names).map(preview).buffer_unordered(IN_FLIGHT).collect().await
+}
+
 /// A bound caller gets only the topics whose settings it may see. Returns those of the other names that it cannot take
 /// for missing topics, each with the reason.
 pub(super) async fn hidden_topics(
     client: &AdminClient,
     names: Vec<String>,
-) -> Result<BTreeMap<String, String>, AdminError> {
+) -> Result<BTreeMap<Object, String>, AdminError> {
     let describe = async |name: String| (client.fetch(&DESCRIBE_TOPIC, [&name], &[]).await, name);
     let mut responses = stream::iter(names).map(describe).buffer_unordered(IN_FLIGHT);
     let mut hidden = BTreeMap::new();
@@ -129,9 +145,41 @@ pub(super) async fn hidden_topics(
             Err(AdminError::Refused { problem, .. }) if problem.code == ErrorCode::UnknownTopic => continue,
             Err(error) => return Err(error),
         };
-        hidden.insert(name, reason);
+        hidden.insert(Object::Topic(name), reason);
     }
     Ok(hidden)
+}
+
+/// Like [`hidden_topics`], for the settings of groups. `None` if the node cannot tell, as in version 2.6.
+pub(super) async fn hidden_groups(
+    client: &AdminClient,
+    names: Vec<String>,
+) -> Result<Option<BTreeMap<Object, String>>, AdminError> {
+    let check = async |name: String| {
+        let query = [
+            ("operation", word(Operation::DescribeConfigs)),
+            ("resource_type", word(ResourceType::Group)),
+            ("name", name.clone()),
+        ];
+        (client.fetch(&CHECK_ACLS, [], &query).await, name)
+    };
+    let mut responses = stream::iter(names).map(check).buffer_unordered(IN_FLIGHT);
+    let mut hidden = BTreeMap::new();
+    while let Some((response, name)) = responses.next().await {
+        match response {
+            Ok(decision) if decision.allowed => {}
+            Ok(_) => {
+                let reason = "cannot be compared, because its settings are hidden; ask for describe_configs on it, or \
+                              remove it from the file";
+                hidden.insert(Object::Group(name), reason.to_owned());
+            }
+            Err(AdminError::Refused { problem, .. }) if problem.code == ErrorCode::InvalidCheck => {
+                return Ok(None);
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Some(hidden))
 }
 
 async fn topics(client: &AdminClient) -> Result<BTreeMap<String, Topic>, AdminError> {

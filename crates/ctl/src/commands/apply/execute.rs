@@ -4,7 +4,7 @@
 //! the only copy of a password.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use chronik_acl::{Binding, PatternType};
@@ -21,9 +21,11 @@ use chronik_util::CommandLine;
 use chronik_util::units::grouped;
 use futures::{FutureExt, StreamExt, future, stream};
 
+use super::change::{Change, Status, Step};
 use super::cluster::IN_FLIGHT;
-use super::file::File;
-use super::plan::{Change, Plan, Status, Step};
+use super::desired::Desired;
+use super::plan::Plan;
+use super::state::Object;
 
 /// How many bytes of ACL entries one request carries. A node accepts 64 KiB, including the reason.
 const BATCH_BYTES: usize = 32 << 10;
@@ -32,13 +34,15 @@ const BATCH_BYTES: usize = 32 << 10;
 pub(super) struct Sender<'s> {
     pub client: &'s AdminClient,
     pub reason: Option<String>,
+    /// The passwords of the new users that have a source.
+    pub passwords: &'s BTreeMap<String, String>,
 }
 
 impl Sender<'_> {
-    /// Dry-runs the changes of topics and groups, and adds their effects and the nodes' objections to the plan. Of new topics that
-    /// differ only in their names, one stands for all: the names are already validated. The rights of a bound caller
-    /// depend on the name, so each of its topics is tried.
-    pub async fn dry_run(&self, plan: &mut Plan, file: &File) -> Result<(), AdminError> {
+    /// Dry-runs the changes of topics and groups and the given passwords, and adds their effects and the nodes' objections
+    /// to the plan. Of new topics that differ only in their names, one stands for all: the names are already validated.
+    /// The rights of a bound caller depend on the name, so each of its topics is tried.
+    pub async fn dry_run(&self, plan: &mut Plan, desired: &Desired) -> Result<(), AdminError> {
         let mut layouts = BTreeSet::new();
         let changes = plan.changes.iter_mut().filter(|change| match &change.step {
             Step::CreateTopic(_, topic) => {
@@ -48,9 +52,10 @@ impl Sender<'_> {
             step => matches!(step, Step::AlterTopic { .. } | Step::DeleteTopic(_)),
         });
         let send = |change: &Change| {
-            let (step, reason) = (change.step.clone(), self.reason.clone());
-            self.client
-                .with_hazards(async move |client| Sender { client, reason }.change_topic(step, true).await)
+            let (step, reason, passwords) = (change.step.clone(), self.reason.clone(), self.passwords);
+            self.client.with_hazards(async move |client| {
+                Sender { client, reason, passwords }.change_topic(step, true).await
+            })
         };
         let mut responses = stream::iter(changes)
             .map(|change| send(change).map(|response| (change, response)))
@@ -63,7 +68,7 @@ impl Sender<'_> {
                 }
                 Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
                     let message = format!("topic {}: {}; {}", change.name, problem.detail, problem.hint);
-                    plan.blockers.push(file.at_topic(&change.name, "name", message));
+                    plan.blockers.push(desired.at(&change.step.object(), message));
                 }
                 Err(error) => return Err(error),
             }
@@ -73,9 +78,22 @@ impl Sender<'_> {
             match response {
                 Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
                     let message = format!("group {group}: {}; {}", problem.detail, problem.hint);
-                    plan.blockers.push(file.at_group(&group, message));
+                    plan.blockers.push(desired.at(&Object::Group(group), message));
                 }
                 response => drop(response?),
+            }
+        }
+        let requests = self.passwords.keys().map(|name| async move {
+            (name, self.client.dry_run(&CREATE_USER, [], &self.new_user(name.clone())).await)
+        });
+        let mut responses = stream::iter(requests).buffered(IN_FLIGHT);
+        while let Some((name, response)) = responses.next().await {
+            match response {
+                Err(AdminError::Refused { problem, .. }) if problem.status < 500 => {
+                    let message = format!("user {name}: {}; {}", problem.detail, problem.hint);
+                    plan.blockers.push(desired.at(&Object::User(name.clone()), message));
+                }
+                response => response?,
             }
         }
         Ok(())
@@ -108,10 +126,7 @@ impl Sender<'_> {
                     client.send(&DELETE_SCHEMA, [], &request).await.map(drop)
                 }
                 _ if !client.is_bound() => continue,
-                Step::CreateUser(name) => {
-                    let request = CreateUserRequest { name, password: None, dry_run: false, reason };
-                    client.dry_run(&CREATE_USER, [], &request).await
-                }
+                Step::CreateUser(name, _) => client.dry_run(&CREATE_USER, [], &self.new_user(name)).await,
                 Step::DeleteUser(name) => {
                     client.dry_run(&DELETE_USER, [&name], &DeleteUserRequest { dry_run: false, reason }).await
                 }
@@ -159,15 +174,8 @@ impl Sender<'_> {
         let (client, reason) = (self.client, self.reason.clone());
         let acls = steps.iter().filter_map(acl).cloned().map(AclEntry::from);
         match steps.first().cloned() {
-            Some(Step::CreateUser(name)) => {
-                return Ok(client
-                    .send(
-                        &CREATE_USER,
-                        [],
-                        &CreateUserRequest { name, password: None, dry_run: false, reason },
-                    )
-                    .await?
-                    .password);
+            Some(Step::CreateUser(name, _)) => {
+                return Ok(client.send(&CREATE_USER, [], &self.new_user(name)).await?.password);
             }
             Some(Step::DeleteUser(name)) => {
                 drop(
@@ -184,6 +192,7 @@ impl Sender<'_> {
                     .await?;
             }
             Some(Step::DeleteAcl(_)) => {
+                // A filter may select nothing, for example if the entry has ended with its user meanwhile.
                 let filters = acls.map(exactly).collect();
                 client.send(&DELETE_ACLS, [], &DeleteAclsRequest { filters, dry_run: false, reason }).await?;
             }
@@ -237,6 +246,11 @@ impl Sender<'_> {
             None => {}
         }
         Ok(None)
+    }
+
+    fn new_user(&self, name: String) -> CreateUserRequest {
+        let password = self.passwords.get(&name).cloned();
+        CreateUserRequest { name, password, dry_run: false, reason: self.reason.clone() }
     }
 
     /// Returns `None` if the step is not about a topic.
@@ -322,7 +336,7 @@ pub(super) async fn apply(
 
 fn failure(step: &Step, error: &AdminError) -> String {
     match (step, error) {
-        (Step::CreateUser(name), AdminError::ResponseLost { lost, .. }) => format!(
+        (Step::CreateUser(name, None), AdminError::ResponseLost { lost, .. }) => format!(
             "the response from {} was lost ({}); if the user exists now, generate another password with {}",
             lost.url,
             lost.cause,

@@ -11,6 +11,7 @@ use chronik_acl::{PatternType, Permission, WILDCARD};
 use chronik_util::screen::visible;
 use serde::{Serialize, Serializer};
 
+use super::scope::{CLUSTER, Names, Scope};
 use super::state::{ENTITY_KEYS, State};
 use super::syntax::Format;
 use crate::support::table::word;
@@ -53,7 +54,17 @@ fn map<'k>(entries: impl IntoIterator<Item = (&'k str, Option<Item>)>) -> Item {
 }
 
 /// Returns the state in the layout of a file. ACL entries that differ only in their operation are combined.
-pub(super) fn document(state: &State) -> Item {
+pub(super) fn document(state: &State, scope: Option<&Scope>) -> Item {
+    let patterns = |names: &Names| {
+        let patterns: Vec<_> = names.patterns().iter().map(|it| Item::Text(it.to_string())).collect();
+        (!patterns.is_empty()).then_some(Item::List(patterns))
+    };
+    let scope = scope.map(|scope| match scope {
+        Scope::Cluster => text(CLUSTER),
+        Scope::Part { resources, users } => {
+            map([("resources", patterns(resources)), ("users", patterns(users))])
+        }
+    });
     let topics = state.topics.as_ref().map(|topics| {
         let topics = topics.iter().map(|(name, topic)| {
             let config = topic.config.iter().map(|(name, value)| (name.as_str(), Some(text(value))));
@@ -129,6 +140,7 @@ pub(super) fn document(state: &State) -> Item {
     });
     map([
         ("cluster_id", state.cluster_id.as_deref().map(text)),
+        ("scope", scope),
         ("topics", topics.map(Item::List)),
         ("schemas", schemas.map(Item::List)),
         (

@@ -1,26 +1,35 @@
-//! `export`, `diff` and `apply`: keep topics, schemas, users, ACLs, quotas and the settings of groups in a file.
+//! `export`, `diff` and `apply`: keep topics, schemas, users, ACLs, quotas and the settings of groups in files.
 //!
-//! The core is pure: `syntax` and `file` read a file, `export` writes one, `plan` compares it with the cluster, and
-//! `render` shows the result. `cluster` and `execute` call the admin API.
+//! The core is pure. `syntax`, `field`, `entries` and `document` parse a file, and `export` writes one. `desired` merges
+//! the documents, and `scope` and `ownership` decide what they may delete. `plan` compares them with the cluster, and
+//! `render` shows the result. `sources` and `passwords` read files; `cluster`, `compare` and `execute` call the admin API.
 //!
 //! Must never: apply a file to a cluster with another id; apply a part of a plan that has a blocker; return an error in
 //! place of the result once a change was sent, because the result holds the generated passwords.
 
+mod change;
 mod cluster;
+mod compare;
+mod deleted_users;
+mod desired;
+mod document;
+mod entries;
 mod execute;
 mod export;
-mod file;
+mod field;
+mod ownership;
 mod passwords;
 mod plan;
 mod render;
 mod schemas;
+mod scope;
+mod sources;
 mod state;
 mod syntax;
 #[cfg(test)]
 mod tests;
 
-use std::io::{self, IsTerminal, Read};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use chronik_admin_types::ErrorCode::NoLeader;
 use chronik_admin_types::v1::MEMBERS;
@@ -30,26 +39,30 @@ use chronik_util::screen::{visible, width};
 use clap::{Args, ValueHint};
 use strum::VariantArray;
 
+use self::change::{Status, Step};
+use self::desired::{Desired, Options};
 use self::execute::Sender;
-use self::file::File;
 use self::passwords::Passwords;
-use self::plan::{Plan, Status, Step};
+use self::plan::Plan;
+use self::scope::{Scope, ScopePart};
 use self::state::{KIND, Section};
 use self::syntax::Format;
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::enforcement::PrepareArgs;
+use crate::support::rule_warnings;
 use crate::support::schemas::read_file;
-use crate::support::{dependants, rule_warnings};
 
-/// The largest file, in bytes.
-const MAX_FILE: u64 = 64 << 20;
 /// The exit code of a `diff` that finds a difference, and of a dry run that finds a blocker.
 const DIFFERS: u8 = 10;
 
 /// The arguments of `export`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["export > cluster.yaml", "export --format toml --only topics > topics.toml"]))]
+#[command(after_help = help_end(&[
+    "export > cluster.yaml",
+    "export --format toml --only topics > topics.toml",
+    "export --scope 'resource=payments.*' --scope user=payments > payments.yaml",
+]))]
 pub struct ExportArgs {
     /// Syntax of the file
     #[arg(long, value_enum, ignore_case = true, default_value = "yaml", conflicts_with = "output")]
@@ -58,26 +71,35 @@ pub struct ExportArgs {
     /// Export only these sections, separated by commas
     #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
     pub only: Vec<Section>,
+
+    /// Export only this part of the cluster: resource=NAME or user=NAME; a NAME that ends with * is a prefix; may be repeated
+    #[arg(long, value_name = "PART")]
+    pub scope: Vec<ScopePart>,
 }
 
-/// The file, and how it is compared with the cluster.
+/// The files, and how they are compared with the cluster.
 #[derive(Debug, Clone, Args)]
 pub struct FileArgs {
-    /// File with the desired state, as "export" prints it; - for standard input
-    #[arg(short, long, value_name = "FILE", value_hint = ValueHint::FilePath)]
-    pub file: PathBuf,
+    /// File with the desired state, as "export" prints it, or a directory of such files; - for standard input; may be repeated
+    #[arg(short, long, required = true, value_name = "FILE", value_hint = ValueHint::AnyPath)]
+    pub file: Vec<PathBuf>,
 
     /// Syntax of the file [default: toml for *.toml, otherwise yaml]
     #[arg(long, value_enum, ignore_case = true)]
     pub format: Option<Format>,
 
-    /// Use only these sections of the file, separated by commas
+    /// Use only these sections of the files, separated by commas
     #[arg(long, value_enum, ignore_case = true, value_name = "SECTION", value_delimiter = ',')]
     pub only: Vec<Section>,
 
-    /// Also plan to delete what the file does not list; sections that it omits are left alone
+    /// Also plan to delete what is in the scope and not in the files; sections that they omit are left alone
     #[arg(long)]
     pub prune: bool,
+
+    /// Scope of files that declare none, and limit of those that do: resource=NAME, user=NAME or cluster; a NAME that ends
+    /// with * is a prefix; may be repeated
+    #[arg(long, value_name = "PART")]
+    pub scope: Vec<ScopePart>,
 
     /// Expect this cluster id instead of the file's, to use the file on another cluster
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
@@ -88,14 +110,19 @@ pub struct FileArgs {
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&[
     "apply -f cluster.yaml --dry-run",
-    "apply -f cluster.yaml --prune --yes --reason \"release 12\"",
+    "apply -f teams/payments --prune --yes --reason \"release 12\"",
+    "apply -f topics.yaml -f users.yaml --scope 'resource=payments.*' --scope user=payments --prune",
 ]))]
 pub struct ApplyArgs {
-    /// The file.
+    /// The files.
     #[command(flatten)]
     pub source: FileArgs,
 
-    /// Whether the file's ACLs are only prepared.
+    /// Generate and print the passwords of new users without a password source, even if the output is not a terminal
+    #[arg(long)]
+    pub show_passwords: bool,
+
+    /// Whether the files' ACLs are only prepared.
     #[command(flatten)]
     pub prepare: PrepareArgs,
 
@@ -120,49 +147,58 @@ impl ExportArgs {
         }
         state.cluster_id = cluster_id;
         call.warn_if_stale(&client);
-        let document = export::document(&state);
+        // A bound key sees only a part of the cluster, so an administrator must not prune all of it with this file.
+        let scope = Scope::of(self.scope).or_else(|| (!client.is_bound()).then_some(Scope::Cluster));
+        match &scope {
+            Some(scope) => state.retain(|object| scope.covers(object)),
+            None => call.note(
+                "The file has no scope, because this key is bound. To use it with --prune, pass --scope.",
+            ),
+        }
+        let document = export::document(&state, scope.as_ref());
         call.report(KIND, &document, |_| export::render(&document, self.format), || export::names(&state))
     }
 }
 
 pub(crate) async fn diff(call: &Call<'_>, source: &FileArgs) -> Result<Report, CommandError> {
-    let file = source.read()?;
+    let desired = source.read()?;
     let client = call.client()?;
-    let plan = source.plan(call, &file, &client, false).await?;
+    let plan = source.plan(call, &desired, &client, false).await?;
     call.warn_if_stale(&client);
-    warn_of_rules(call, &file);
+    warn_of_rules(call, &desired);
     show(call, "Diff", &plan, if plan.is_empty() { 0 } else { DIFFERS })
 }
 
 impl ApplyArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let Self { source, prepare, change } = self;
-        let file = source.read()?;
-        if source.prune && source.cluster_id.is_none() && file.state.cluster_id.is_none() {
-            return Err(usage(&format!(
-                "--prune needs the id of the cluster, and {} has none; add the cluster_id that chronikctl export prints, \
-                 or pass --cluster-id",
-                file.name
-            )));
+        let Self { source, show_passwords, prepare, change } = self;
+        let desired = source.read()?;
+        if source.prune && source.cluster_id.is_none() && desired.state.cluster_id.is_none() {
+            return Err(usage(
+                "--prune needs the id of the cluster, and no file has it; add the cluster_id that chronikctl export \
+                 prints, or pass --cluster-id",
+            ));
         }
         let client = call.client()?;
-        let mut plan = source.plan(call, &file, &client, true).await?;
+        let mut plan = source.plan(call, &desired, &client, true).await?;
         if client.was_stale() {
             let text = "no node has a quorum, so nothing can be applied; see chronikctl health".to_owned();
             return Err(CommandError::Foreign { text, code: NoLeader, exit_code: 1 });
         }
-        let sender = Sender { client: &client, reason: change.reason.clone() };
-        sender.dry_run(&mut plan, &file).await?;
+        let may_be_shown = show_passwords || passwords::is_private(call.session);
+        let given = passwords::read(&mut plan, &desired, call.session.environment, may_be_shown);
+        let sender = Sender { client: &client, reason: change.reason.clone(), passwords: &given };
+        sender.dry_run(&mut plan, &desired).await?;
         sender.check_rights(&plan.changes).await?;
         // Scripts parse standard error after a failure, which is still possible.
         if change.dry_run || call.common.output.is_for_people() {
-            warn_of_rules(call, &file);
+            warn_of_rules(call, &desired);
         }
         let kind = if change.dry_run { "ApplyPlan" } else { "Applied" };
         if !plan.blockers.is_empty() {
             return show(call, kind, &plan, if change.dry_run { DIFFERS } else { 1 });
         }
-        let has_acls = file.state.acls.as_ref().is_some_and(|acls| !acls.is_empty());
+        let has_acls = desired.state.acls.as_ref().is_some_and(|acls| !acls.is_empty());
         let enforcement = async || if has_acls { prepare.exit_code(call, &client).await } else { 0 };
         if change.dry_run || plan.is_empty() {
             return show(call, kind, &plan, enforcement().await);
@@ -183,7 +219,7 @@ impl ApplyArgs {
         let passwords = Passwords::new(call.common.output, console);
         let send = async |steps: Vec<Step>| {
             let password = sender.send(&steps).await?;
-            if let ([Step::CreateUser(user)], Some(password)) = (&*steps, &password) {
+            if let ([Step::CreateUser(user, _)], Some(password)) = (&*steps, &password) {
                 passwords.generated(user, password);
             }
             Ok(password)
@@ -211,65 +247,26 @@ impl ApplyArgs {
 }
 
 impl FileArgs {
-    fn read(&self) -> Result<File, CommandError> {
-        let is_piped = self.file.as_os_str() == "-";
-        if is_piped && io::stdin().is_terminal() {
-            return Err(usage("standard input is a terminal; pipe the file in, or pass its name to --file"));
-        }
-        let name = if is_piped { "standard input".to_owned() } else { self.file.display().to_string() };
-        let mut bytes = Vec::new();
-        let size = if is_piped {
-            io::stdin().take(MAX_FILE + 1).read_to_end(&mut bytes)
-        } else {
-            std::fs::File::open(&self.file).and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut bytes))
+    fn read(&self) -> Result<Desired, CommandError> {
+        let options = Options {
+            scope: Scope::of(self.scope.iter().cloned()),
+            only: self.only.clone(),
+            prune: self.prune,
         };
-        let size = size.map_err(|error| usage(&format!("{name} cannot be read: {error}; check --file")))?;
-        if size as u64 > MAX_FILE {
-            return Err(usage(&format!("{name} is larger than {} MiB; check --file", MAX_FILE >> 20)));
-        }
-        let format = self.format.unwrap_or_else(|| Format::of(&self.file));
-        let mut file = File::parse(&name, &bytes, format).map_err(|error| usage(&error.in_file(&name)))?;
-        if !self.only.is_empty() {
-            file.state.keep_only(&self.only);
-            if file.state.sections().is_empty() {
-                return Err(usage(&format!(
-                    "{name} has none of the sections of --only; name one that it has"
-                )));
-            }
-        }
-        let directory = self.file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        file.load_schemas(|path| read_file(&directory.join(path))).map_err(|why| usage(&why))?;
-        Ok(file)
+        let documents = sources::read(&self.file, self.format, self.prune).map_err(|why| usage(&why))?;
+        let mut desired = Desired::merge(documents, &options).map_err(|why| usage(&why))?;
+        desired.load_schemas(read_file).map_err(|why| usage(&why))?;
+        Ok(desired)
     }
 
     async fn plan(
         &self,
         call: &Call<'_>,
-        file: &File,
+        desired: &Desired,
         client: &AdminClient,
         is_applied: bool,
     ) -> Result<Plan, CommandError> {
-        let cluster_id = client.fetch_current(&MEMBERS, [], &[]).await?.cluster_id;
-        plan::check_cluster(file, self.cluster_id.as_deref(), cluster_id.as_deref())
-            .map_err(|why| usage(&why))?;
-        let mut state = cluster::read(client, &file.state.sections()).await?;
-        state.cluster_id = cluster_id;
-        let mut plan = Plan::new(file, &state, self.prune);
-        if let (Some(wanted), Some(found)) = (&file.state.schemas, &state.schemas) {
-            let proposals = schemas::with_levels(wanted, found, self.prune);
-            let verdicts = cluster::check_schemas(client, &proposals, is_applied).await?;
-            plan.schemas(file, &proposals, &verdicts, found, self.prune);
-        }
-        if client.is_bound() {
-            plan.block_creations(file, &cluster::hidden_topics(client, plan.new_topics()).await?);
-        }
-        let candidates = plan.streams_candidates();
-        if !candidates.is_empty() {
-            plan.keep_streams_topics(cluster::streams_applications(client, candidates).await.as_ref());
-        }
-        if let Some(request) = plan.dependants_request() {
-            plan.dependants = dependants::find(client, &request).await;
-        }
+        let mut plan = compare::plan(client, desired, self.cluster_id.as_deref(), is_applied).await?;
         for blocker in &mut plan.blockers {
             call.address(blocker);
         }
@@ -277,9 +274,10 @@ impl FileArgs {
     }
 }
 
-fn warn_of_rules(call: &Call<'_>, file: &File) {
-    let acls = file.state.acls.iter().flatten().cloned().flat_map(rule_warnings::of_new_acl);
-    let quotas = file.state.quotas.iter().flatten().flat_map(|(entity, _)| rule_warnings::of_quota(entity));
+fn warn_of_rules(call: &Call<'_>, desired: &Desired) {
+    let acls = desired.state.acls.iter().flatten().cloned().flat_map(rule_warnings::of_new_acl);
+    let quotas =
+        desired.state.quotas.iter().flatten().flat_map(|(entity, _)| rule_warnings::of_quota(entity));
     rule_warnings::print(call, acls.chain(quotas));
 }
 
@@ -289,6 +287,10 @@ fn usage(message: &str) -> CommandError {
 }
 
 fn show(call: &Call<'_>, kind: &str, plan: &Plan, exit_code: u8) -> Result<Report, CommandError> {
+    if call.common.output == Output::Name && !plan.blockers.is_empty() {
+        // A list of names has no place for blockers.
+        call.note(render::blockers(plan, width()).trim());
+    }
     let names = || plan.changes.iter().map(render::title).collect();
     let report = call.report(kind, plan, |width| render::plan(plan, width), names)?;
     Ok(report.with_exit_code(exit_code))

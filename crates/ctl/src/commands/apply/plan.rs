@@ -1,220 +1,52 @@
-//! Compares a file with a cluster, and orders the changes. Pure.
+//! Compares the desired state with a cluster, and orders the changes. Pure.
 //!
-//! Must never: remove anything without `prune`; touch a section that the file omits, or an internal topic; revoke
-//! before granting.
+//! Must never: remove anything without `prune`, or outside the scope; touch a section that the files omit, or an internal
+//! topic; revoke before granting.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use chronik_acl::{Binding, Permission};
+use chronik_acl::Binding;
 use chronik_admin_types::v1::{
-    ChangedValue, DependantList, DependantsRequest, Hazards, INHERITED_SETTING, QuotaEntity, SchemaProposal,
-    SchemaStatus, SchemaVerdict, TopicAlteration, TopicAnswer, quota_entity_text, streams_application_ids,
+    ChangedValue, DependantList, DependantsRequest, INHERITED_SETTING, SchemaProposal, SchemaStatus,
+    SchemaVerdict, TopicAlteration,
 };
 use chronik_metadata::{SCHEMAS, is_internal};
 use chronik_util::CommandLine;
 use chronik_util::units::count;
 use serde::Serialize;
 
-use super::file::File;
+use super::change::{Action, Change, Phase, Step, Updates};
+use super::desired::Desired;
 use super::schemas;
-use super::state::{State, Topic};
-use crate::support::effect;
+use super::state::{Object, PasswordSource, State, Topic};
 use crate::support::rule_warnings::normalized;
 use crate::support::schemas::violation;
 
-/// What to request of the cluster.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum Step {
-    CreateTopic(String, Topic),
-    AlterTopic {
-        name: String,
-        partitions: Option<i32>,
-        config: BTreeMap<String, Option<String>>,
-    },
-    DeleteTopic(String),
-    /// `None` removes the subject's own level.
-    AlterSubject(String, Option<String>),
-    /// Its versions are those of the cluster.
-    RegisterSchema(SchemaProposal),
-    /// A soft deletion of a subject, or of one of its versions.
-    DeleteSchema(String, Option<i32>),
-    CreateUser(String),
-    DeleteUser(String),
-    CreateAcl(Binding),
-    DeleteAcl(Binding),
-    /// A limit that is `None` is removed.
-    AlterQuota(QuotaEntity, BTreeMap<String, Option<f64>>),
-    AlterGroup(String, Updates<String>),
-}
-
-/// The order of changes. A phase begins once all changes of the previous one have succeeded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Phase {
-    /// First, because a client with new rights could auto-create a topic with the defaults.
-    CreateTopics,
-    SetSubjects,
-    /// Before the grants, so that the first producer finds its schema.
-    RegisterSchemas,
-    SetQuotas,
-    /// Before the grants, because a group's first fetch fixes its start offsets.
-    SetGroups,
-    /// Before the entries that allow, so that no client briefly has more rights than the file gives it.
-    CreateDenials,
-    CreateGrants,
-    CreateUsers,
-    /// After all additions, because a shorter retention deletes records.
-    AlterTopics,
-    DeleteUsers,
-    DeleteGrants,
-    DeleteDenials,
-    DeleteQuotas,
-    DeleteGroups,
-    DeleteSchemas,
-    DeleteTopics,
-}
-
-impl Phase {
-    /// Whether its changes depend on each other, through references and versions.
-    pub fn is_sequential(self) -> bool {
-        matches!(self, Self::RegisterSchemas | Self::DeleteSchemas)
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Action {
-    Create,
-    Alter,
-    Delete,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Status {
-    Planned,
-    Done,
-    /// The request failed. If its response was lost, the change may have been applied.
-    Failed,
-}
-
-/// The change of one object.
-#[derive(Debug, Clone, Serialize)]
-pub(super) struct Change {
-    pub action: Action,
-    /// `topic`, `subject`, `schema`, `user`, `acl`, `quota` or `group`.
-    pub object: &'static str,
-    pub name: String,
-    pub values: Vec<ChangedValue>,
-    pub status: Status,
-    /// A node's response to the dry run of altering or deleting a topic.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub dry_run: Option<TopicAnswer>,
-    /// The generated password of a user that was created.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub password: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub error: Option<String>,
-    /// The hazards that the node found in the dry run.
-    #[serde(skip_serializing_if = "Hazards::is_empty")]
-    pub destructive: Hazards,
-    #[serde(skip)]
-    pub step: Step,
-}
-
-impl Change {
-    fn new(action: Action, step: Step, values: Vec<ChangedValue>) -> Self {
-        let (object, name) = match &step {
-            Step::CreateTopic(name, _) | Step::AlterTopic { name, .. } | Step::DeleteTopic(name) => {
-                ("topic", name.clone())
-            }
-            Step::AlterSubject(name, _) | Step::DeleteSchema(name, None) => ("subject", name.clone()),
-            Step::DeleteSchema(name, Some(version)) => ("schema", format!("{name} v{version}")),
-            Step::RegisterSchema(it) => {
-                ("schema", format!("{} v{}", it.subject, it.version.unwrap_or_default()))
-            }
-            Step::CreateUser(name) | Step::DeleteUser(name) => ("user", name.clone()),
-            Step::CreateAcl(acl) | Step::DeleteAcl(acl) => ("acl", acl.to_string()),
-            Step::AlterQuota(entity, _) => ("quota", quota_entity_text(entity)),
-            Step::AlterGroup(name, _) => ("group", name.clone()),
-        };
-        let status = Status::Planned;
-        Self {
-            action,
-            object,
-            name,
-            values,
-            status,
-            dry_run: None,
-            password: None,
-            error: None,
-            destructive: Hazards::new(),
-            step,
-        }
-    }
-
-    pub fn phase(&self) -> Phase {
-        match &self.step {
-            Step::CreateTopic(..) => Phase::CreateTopics,
-            Step::AlterTopic { .. } => Phase::AlterTopics,
-            Step::DeleteTopic(_) => Phase::DeleteTopics,
-            Step::AlterSubject(..) => Phase::SetSubjects,
-            Step::RegisterSchema(_) => Phase::RegisterSchemas,
-            Step::DeleteSchema(..) => Phase::DeleteSchemas,
-            Step::CreateUser(_) => Phase::CreateUsers,
-            Step::DeleteUser(_) => Phase::DeleteUsers,
-            Step::CreateAcl(acl) if acl.permission == Permission::Deny => Phase::CreateDenials,
-            Step::CreateAcl(_) => Phase::CreateGrants,
-            Step::DeleteAcl(acl) if acl.permission == Permission::Deny => Phase::DeleteDenials,
-            Step::DeleteAcl(_) => Phase::DeleteGrants,
-            Step::AlterQuota(..) if self.action == Action::Delete => Phase::DeleteQuotas,
-            Step::AlterQuota(..) => Phase::SetQuotas,
-            Step::AlterGroup(..) if self.action == Action::Delete => Phase::DeleteGroups,
-            Step::AlterGroup(..) => Phase::SetGroups,
-        }
-    }
-
-    /// Whether the equivalent single command needs `--yes` in a script, whatever its dependants.
-    fn is_destructive(&self) -> bool {
-        match &self.step {
-            Step::AlterQuota(_, limits) => limits.values().any(Option::is_none),
-            Step::AlterTopic { .. } => self.deletes_records() || !self.destructive.is_empty(),
-            _ => self.action == Action::Delete,
-        }
-    }
-
-    /// Whether the equivalent single command needs `--yes` in a script if its dependants are unknown.
-    fn can_break_dependants(&self) -> bool {
-        matches!(self.step, Step::AlterTopic { partitions: Some(_), .. } | Step::CreateAcl(_))
-    }
-
-    fn deletes_streams_topic(&self, groups: Option<&BTreeSet<String>>) -> bool {
-        let exists = |id: &str| groups.is_none_or(|groups| groups.contains(id));
-        matches!(&self.step, Step::DeleteTopic(name) if streams_application_ids(name).any(exists))
-    }
-
-    pub fn deletes_records(&self) -> bool {
-        self.dry_run.as_ref().is_some_and(effect::deletes)
-    }
-}
-
-/// How a cluster differs from a file.
+/// How a cluster differs from the files.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Plan {
     pub cluster_id: Option<String>,
     /// In the order in which they are applied.
     pub changes: Vec<Change>,
-    /// What the cluster has and the file does not: further changes that `--prune` would make. It lacks the
-    /// settings of topics for which the file has none, because those are read only with `--prune`.
+    /// What the cluster has in the scope and the files do not: further changes that `--prune` would make.
     pub unlisted: Vec<Change>,
-    /// The internal topics of Streams applications that the file does not list. They are never deleted.
+    /// The internal topics of Streams applications that the files do not list. They are never deleted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub streams_topics: Vec<String>,
+    /// The subjects and versions that the files do not list, and that are kept because of a reference.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub referenced_schemas: Vec<String>,
     /// The clients, groups and links that the changes affect.
     #[serde(skip_serializing_if = "DependantList::affects_none")]
     pub dependants: DependantList,
-    /// Why the file cannot be applied.
+    /// What was not compared or looked up, and the rules that outlive a deleted user.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// Why the files cannot be applied.
     pub blockers: Vec<String>,
+    #[serde(skip)]
+    pub has_several_files: bool,
 }
 
 /// What the user is asked before a plan is applied.
@@ -227,15 +59,19 @@ pub(super) struct Confirmation {
 }
 
 /// Checks that the file is meant for the cluster. `named` is the value of `--cluster-id`.
-pub(super) fn check_cluster(file: &File, named: Option<&str>, actual: Option<&str>) -> Result<(), String> {
-    match (named.or(file.state.cluster_id.as_deref()), actual) {
+pub(super) fn check_cluster(
+    desired: &Desired,
+    named: Option<&str>,
+    actual: Option<&str>,
+) -> Result<(), String> {
+    match (named.or(desired.state.cluster_id.as_deref()), actual) {
         (None, _) => Ok(()),
         (Some(expected), Some(actual)) if expected == actual => Ok(()),
         (Some(_), None) => Err("the cluster has no id yet; wait until its nodes have started".to_owned()),
         (Some(expected), Some(actual)) if named.is_some() => {
             Err(format!("--cluster-id is {expected}, but this is cluster {actual}; check the context or --admin"))
         }
-        (Some(expected), Some(actual)) => Err(file.at_cluster_id(format!(
+        (Some(expected), Some(actual)) => Err(desired.at_cluster_id(format!(
             "the file is for cluster {expected}, but this is cluster {actual}; check the context or --admin, or pass \
              --cluster-id={actual} to use the file here"
         ))),
@@ -243,14 +79,19 @@ pub(super) fn check_cluster(file: &File, named: Option<&str>, actual: Option<&st
 }
 
 impl Plan {
-    pub fn new(file: &File, cluster: &State, prune: bool) -> Self {
-        let mut plan = Self { cluster_id: cluster.cluster_id.clone(), ..Self::default() };
-        let wanted = &file.state;
+    pub fn new(desired: &Desired, cluster: &State) -> Self {
+        let (cluster_id, has_several_files) = (cluster.cluster_id.clone(), desired.has_several_files);
+        let mut plan = Self { cluster_id, has_several_files, ..Self::default() };
+        let (wanted, prune) = (&desired.state, desired.prunes());
         if let (Some(wanted), Some(found)) = (&wanted.topics, &cluster.topics) {
-            plan.topics(file, wanted, found, prune);
+            plan.topics(desired, wanted, found, prune);
         }
         if let (Some(wanted), Some(found)) = (&wanted.users, &cluster.users) {
-            plan.members(wanted, found, Step::CreateUser, Step::DeleteUser);
+            let create = |name: String| {
+                let source = desired.passwords.get(&name).cloned();
+                Step::CreateUser(name, source)
+            };
+            plan.members(wanted, found, create, Step::DeleteUser);
         }
         if let (Some(wanted), Some(found)) = (&wanted.acls, &cluster.acls) {
             // Kafka clients can store an entry in a spelling that the admin API would change. Any other entry is
@@ -265,6 +106,9 @@ impl Plan {
         if let (Some(wanted), Some(found)) = (&wanted.groups, &cluster.groups) {
             plan.settings(wanted, found, prune, Step::AlterGroup);
         }
+        for changes in [&mut plan.changes, &mut plan.unlisted] {
+            changes.retain(|change| desired.owns(&change.step.object()));
+        }
         if prune {
             plan.changes.append(&mut plan.unlisted);
         }
@@ -273,14 +117,13 @@ impl Plan {
         plan
     }
 
-    /// Adds the changes of schemas. `wanted` are the file's schemas [with their levels](schemas::with_levels).
+    /// Adds the changes of schemas. `wanted` are the desired schemas [with their levels](schemas::with_levels).
     pub fn schemas(
         &mut self,
-        file: &File,
+        desired: &Desired,
         wanted: &[SchemaProposal],
         verdicts: &[SchemaVerdict],
         found: &[SchemaProposal],
-        prune: bool,
     ) {
         let (own, mut numbers, mut listed) = (schemas::levels(found), BTreeMap::new(), BTreeSet::new());
         for (index, (proposal, verdict)) in wanted.iter().zip(verdicts).enumerate() {
@@ -322,29 +165,45 @@ impl Plan {
                 }
                 SchemaStatus::Rejected | SchemaStatus::Unknown => verdict.error.clone().unwrap_or_default(),
             };
-            self.blockers.push(file.at_schema(index, format!("subject {subject}: {problem}")));
+            self.blockers.push(desired.at_schema(index, format!("subject {subject}: {problem}")));
         }
-        let deletions = schemas::unlisted(wanted, verdicts, found).into_iter().map(|(subject, version)| {
+        let owns = |subject: &str| desired.owns(&Object::Subject(subject.to_owned()));
+        let omitted = schemas::unlisted(wanted, verdicts, found, owns);
+        self.referenced_schemas.extend(omitted.referenced.into_iter().map(|(subject, version)| {
+            version.map_or_else(
+                || format!("subject {subject}"),
+                |version| format!("schema {subject} v{version}"),
+            )
+        }));
+        let deletions = omitted.deletions.into_iter().map(|(subject, version)| {
             let values = vec![value("deletion", Some("soft"), None)];
             Change::new(Action::Delete, Step::DeleteSchema(subject.clone(), version), values)
         });
-        if prune { &mut self.changes } else { &mut self.unlisted }.extend(deletions);
+        if desired.prunes() { &mut self.changes } else { &mut self.unlisted }.extend(deletions);
         self.changes.sort_by_key(Change::phase);
         self.unlisted.sort_by_key(Change::phase);
     }
 
-    /// The topics that the plan creates.
-    pub fn new_topics(&self) -> Vec<String> {
-        let creations = self.changes.iter().filter(|change| change.phase() == Phase::CreateTopics);
+    /// The names of the objects that the changes of this phase create.
+    pub fn created(&self, phase: Phase) -> Vec<String> {
+        let creations = self.changes.iter().filter(|it| it.phase() == phase && it.action == Action::Create);
         creations.map(|change| change.name.clone()).collect()
     }
 
-    /// Replaces the creations of these topics by blockers with these reasons.
-    pub fn block_creations(&mut self, file: &File, reasons: &BTreeMap<String, String>) {
-        self.changes.retain(|it| it.phase() != Phase::CreateTopics || !reasons.contains_key(&it.name));
-        for (name, reason) in reasons {
-            self.blockers.push(file.at_topic(name, "name", format!("topic {name} {reason}")));
+    /// Replaces the creations of these objects by blockers with these reasons.
+    pub fn block_creations(&mut self, desired: &Desired, reasons: &BTreeMap<Object, String>) {
+        self.changes.retain(|it| it.action != Action::Create || !reasons.contains_key(&it.step.object()));
+        for (object, reason) in reasons {
+            self.blockers.push(desired.at(object, format!("{object} {reason}")));
         }
+    }
+
+    /// Drops the creation of the registry's topic. The export of a cluster with another registry lists it.
+    pub fn skip_registry_topic(&mut self, desired: &Desired) {
+        let topic = Object::Topic(SCHEMAS.to_owned());
+        self.changes.retain(|change| change.step.object() != topic);
+        self.warnings
+            .push(desired.at(&topic, format!("{topic} is skipped, because the schema registry manages it")));
     }
 
     /// The topics that [`Self::keep_streams_topics`] keeps if their application exists.
@@ -367,7 +226,7 @@ impl Plan {
                 Step::CreateAcl(acl) => request.create_acls.push(acl.into()),
                 Step::DeleteAcl(acl) => request.delete_acls.push(acl.into()),
                 Step::CreateTopic(..)
-                | Step::CreateUser(_)
+                | Step::CreateUser(..)
                 | Step::AlterQuota(..)
                 | Step::AlterGroup(..)
                 | Step::AlterSubject(..)
@@ -387,7 +246,7 @@ impl Plan {
         }
     }
 
-    /// Whether the cluster matches the file.
+    /// Whether the cluster matches the files.
     pub fn is_empty(&self) -> bool {
         self.changes.is_empty() && self.blockers.is_empty()
     }
@@ -424,7 +283,7 @@ impl Plan {
 
     fn topics(
         &mut self,
-        file: &File,
+        desired: &Desired,
         wanted: &BTreeMap<String, Topic>,
         found: &BTreeMap<String, Topic>,
         prune: bool,
@@ -434,14 +293,16 @@ impl Plan {
         let mut taken: BTreeMap<_, _> = found.keys().map(|name| (folded(name), name)).collect();
         for (name, topic) in wanted {
             if let Some(existing) = found.get(name) {
-                self.existing_topic(file, name, topic, existing, prune);
+                self.existing_topic(desired, name, topic, existing, prune);
                 continue;
             }
             if let Some(other) = taken.insert(folded(name), name) {
+                let place =
+                    desired.place(&Object::Topic(other.clone())).map_or_default(|it| format!(" at {it}"));
                 let message = format!(
-                    "topic {name} collides with {other}, because '.' and '_' count as equal; rename it"
+                    "topic {name} collides with {other}{place}, because '.' and '_' count as equal; rename it"
                 );
-                self.blockers.push(file.at_topic(name, "name", message));
+                self.blockers.push(desired.at_topic(name, "name", message));
             }
             let partitions = topic.partitions.map(|count| value("partitions", None, Some(count)));
             let replicas =
@@ -461,7 +322,7 @@ impl Plan {
         }
     }
 
-    fn existing_topic(&mut self, file: &File, name: &str, wanted: &Topic, found: &Topic, prune: bool) {
+    fn existing_topic(&mut self, desired: &Desired, name: &str, wanted: &Topic, found: &Topic, prune: bool) {
         let mut partitions = None;
         match wanted.partitions.zip(found.partitions) {
             Some((new, old)) if new > old => partitions = Some(new),
@@ -469,7 +330,7 @@ impl Plan {
                 let message = format!(
                     "topic {name} has {old} partitions, which cannot be reduced to {new}; write {old}"
                 );
-                self.blockers.push(file.at_topic(name, "partitions", message));
+                self.blockers.push(desired.at_topic(name, "partitions", message));
             }
             _ => {}
         }
@@ -482,7 +343,7 @@ impl Plan {
             let message = format!(
                 "topic {name} has replication factor {old}, and apply moves no replicas; write {old}, or first run {rebalance}"
             );
-            self.blockers.push(file.at_topic(name, "replication_factor", message));
+            self.blockers.push(desired.at_topic(name, "replication_factor", message));
         }
         let alter = |partitions: Option<i32>, config: BTreeMap<String, Option<String>>| {
             let added = partitions.map(|new| value("partitions", found.partitions, Some(new)));
@@ -499,10 +360,21 @@ impl Plan {
         &mut self,
         wanted: &BTreeSet<T>,
         found: &BTreeSet<T>,
-        create: fn(T) -> Step,
+        create: impl Fn(T) -> Step,
         delete: fn(T) -> Step,
     ) {
-        let change = |action, step| Change::new(action, step, Vec::new());
+        let change = |action, step: Step| {
+            let source = match &step {
+                Step::CreateUser(_, Some(PasswordSource::File(path))) => {
+                    Some(value("password_file", None, Some(path.display())))
+                }
+                Step::CreateUser(_, Some(PasswordSource::Variable(name))) => {
+                    Some(value("password_env", None, Some(name)))
+                }
+                _ => None,
+            };
+            Change::new(action, step, Vec::from_iter(source))
+        };
         self.changes.extend(wanted.difference(found).map(|new| change(Action::Create, create(new.clone()))));
         self.unlisted.extend(found.difference(wanted).map(|old| change(Action::Delete, delete(old.clone()))));
     }
@@ -533,9 +405,6 @@ impl Plan {
     }
 }
 
-/// New values by name; `None` removes a value.
-type Updates<T> = BTreeMap<String, Option<T>>;
-
 /// Returns the updates to make, and the removals that are left undone without `prune`.
 fn differences<T: Clone + PartialEq>(
     wanted: &BTreeMap<String, T>,
@@ -556,7 +425,7 @@ fn values<T: Display>(found: &BTreeMap<String, T>, updates: &Updates<T>) -> Vec<
     updates.iter().map(|(name, new)| value(name, found.get(name), new.as_ref())).collect()
 }
 
-fn value<T: Display>(name: &str, old: Option<T>, new: Option<T>) -> ChangedValue {
+pub(super) fn value<T: Display>(name: &str, old: Option<T>, new: Option<T>) -> ChangedValue {
     ChangedValue {
         name: name.to_owned(),
         old: old.map(|old| old.to_string()),

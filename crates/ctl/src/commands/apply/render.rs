@@ -6,7 +6,8 @@ use chronik_admin_types::v1::ChangedValue;
 use chronik_util::screen::{hanging, line, paragraph};
 use chronik_util::units::{count, grouped};
 
-use super::plan::{Action, Change, Plan, Status};
+use super::change::{Action, Change, Status};
+use super::plan::Plan;
 use crate::support::dependants;
 use crate::support::effect::render_effect;
 use crate::support::preview::later_losses;
@@ -32,47 +33,65 @@ pub(super) fn plan(plan: &Plan, width: Option<u16>) -> String {
             }
         }
     }
+    let files = if plan.has_several_files { "files" } else { "file" };
     if plan.is_empty() {
-        out += "No changes: the cluster has everything in the file.\n";
+        line(&mut out, format_args!("No changes: the cluster has everything in the {files}."));
     } else if !plan.changes.is_empty() {
         let [create, alter, delete] = by_action(plan);
         paragraph(&mut out, format_args!("Plan: {create} to create, {alter} to alter, {delete} to delete."));
     }
     out += &dependants::render(&plan.dependants, width);
-    if !plan.unlisted.is_empty() {
-        out += "\nNot in the file, and kept without --prune:\n";
-        for change in plan.unlisted.iter().take(UNLISTED_SHOWN) {
-            let names: Vec<_> = change.values.iter().map(|value| value.name.as_str()).collect();
-            let part = if change.action == Action::Alter {
-                format!("{} of ", names.join(", "))
-            } else {
-                String::new()
-            };
-            line(&mut out, format_args!("  {part}{}", title(change)));
+    let unlisted = plan.unlisted.iter().map(|change| {
+        let names: Vec<_> = change.values.iter().map(|value| value.name.as_str()).collect();
+        match change.action {
+            Action::Alter => format!("{} of {}", names.join(", "), title(change)),
+            _ => title(change),
         }
-        if plan.unlisted.len() > UNLISTED_SHOWN {
-            line(
-                &mut out,
-                format_args!("  and {}", count((plan.unlisted.len() - UNLISTED_SHOWN) as u64, "other")),
-            );
-        }
+    });
+    kept(&mut out, &format!("Not in the {files}, and kept without --prune"), unlisted);
+    kept(
+        &mut out,
+        "Internal topics of Streams applications, which are kept even with --prune",
+        plan.streams_topics.iter().map(|name| format!("topic {name}")),
+    );
+    kept(
+        &mut out,
+        &format!("Not in the {files}, but kept even with --prune because of a reference"),
+        plan.referenced_schemas.iter().cloned(),
+    );
+    for warning in &plan.warnings {
+        out += "\n";
+        hanging(&mut out, "Warning: ", warning, width);
     }
-    if !plan.streams_topics.is_empty() {
-        out += "\nInternal topics of Streams applications, which are kept even with --prune:\n";
-        for name in plan.streams_topics.iter().take(UNLISTED_SHOWN) {
-            line(&mut out, format_args!("  topic {name}"));
-        }
-        if let others @ 1.. = plan.streams_topics.len().saturating_sub(UNLISTED_SHOWN) {
-            line(&mut out, format_args!("  and {}", count(others as u64, "other")));
-        }
-    }
+    out += &blockers(plan, width);
+    out.trim_start_matches('\n').to_owned()
+}
+
+/// Renders a paragraph; empty if nothing blocks the plan.
+pub(super) fn blockers(plan: &Plan, width: Option<u16>) -> String {
+    let mut out = String::new();
     if !plan.blockers.is_empty() {
         out += "\nNothing can be applied until these are fixed:\n";
-        for blocker in &plan.blockers {
-            hanging(&mut out, "  - ", blocker, width);
-        }
     }
-    out.trim_start_matches('\n').to_owned()
+    for blocker in &plan.blockers {
+        hanging(&mut out, "  - ", blocker, width);
+    }
+    out
+}
+
+/// Renders a list of objects that stay, unless it is empty.
+fn kept(out: &mut String, heading: &str, titles: impl ExactSizeIterator<Item = String>) {
+    let all = titles.len();
+    if all > 0 {
+        out.push('\n');
+        line(out, format_args!("{heading}:"));
+    }
+    for title in titles.take(UNLISTED_SHOWN) {
+        line(out, format_args!("  {title}"));
+    }
+    if let others @ 1.. = all.saturating_sub(UNLISTED_SHOWN) {
+        line(out, format_args!("  and {}", count(others as u64, "other")));
+    }
 }
 
 /// Renders a plan that was applied, completely or in part.
@@ -126,11 +145,12 @@ fn sign(change: &Change) -> char {
 fn describe(out: &mut String, change: &Change) {
     line(out, format_args!("{} {}", sign(change), title(change)));
     for ChangedValue { name, old, new } in &change.values {
+        let has_old = old.is_some();
         let (old, new) = (old.as_deref().unwrap_or("(not set)"), new.as_deref().unwrap_or("(not set)"));
         let text = match change.action {
-            Action::Create => format!("{name}: {new}"),
             Action::Alter => format!("{name}: {old} -> {new}"),
-            Action::Delete => format!("{name}: {old}"),
+            Action::Delete if has_old => format!("{name}: {old}"),
+            Action::Create | Action::Delete => format!("{name}: {new}"),
         };
         line(out, format_args!("    {text}"));
     }

@@ -95,13 +95,22 @@ pub(super) fn with_levels(
     proposals
 }
 
-/// Returns the subjects that the file omits, and the versions after its last one of a subject, in an order in which they
-/// can be deleted. Earlier versions are history, which a file need not repeat. What a kept version refers to is kept.
+/// The subjects that the files omit, and the versions after their last one of a subject. `None` stands for a whole subject.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Omitted<'a> {
+    /// In an order in which they can be deleted.
+    pub deletions: Vec<(&'a String, Option<i32>)>,
+    /// Those that stay, because a kept version refers to them or to a later version of their subject.
+    pub referenced: BTreeSet<(&'a String, Option<i32>)>,
+}
+
+/// Returns what the files omit of the subjects that they own. Earlier versions are history, which a file need not repeat.
 pub(super) fn unlisted<'a>(
     wanted: &[SchemaProposal],
     verdicts: &[SchemaVerdict],
     found: &'a [SchemaProposal],
-) -> Vec<(&'a String, Option<i32>)> {
+    owns: impl Fn(&str) -> bool,
+) -> Omitted<'a> {
     let mut last_kept = BTreeMap::new();
     let keep = |last_kept: &mut BTreeMap<String, i32>, subject: &String, version: Option<i32>| {
         let last = last_kept.entry(subject.clone()).or_default();
@@ -110,9 +119,18 @@ pub(super) fn unlisted<'a>(
     for (proposal, verdict) in wanted.iter().zip(verdicts) {
         keep(&mut last_kept, &proposal.subject, verdict.version);
     }
+    for foreign in found.iter().filter(|it| !owns(&it.subject)) {
+        keep(&mut last_kept, &foreign.subject, None);
+    }
+    let last_wanted = last_kept.clone();
     let listed: BTreeSet<_> = wanted.iter().map(|it| &it.subject).collect();
-    for used in wanted.iter().flat_map(|it| &it.references).filter(|it| !listed.contains(&it.subject)) {
-        keep(&mut last_kept, &used.subject, None);
+    let numbered: BTreeSet<_> = wanted.iter().map(|it| (&it.subject, it.version)).collect();
+    for used in wanted.iter().flat_map(|it| &it.references) {
+        if !listed.contains(&used.subject) {
+            keep(&mut last_kept, &used.subject, None);
+        } else if used.version.is_some() && !numbered.contains(&(&used.subject, used.version)) {
+            keep(&mut last_kept, &used.subject, used.version);
+        }
     }
     let mut deletions = Vec::new();
     for index in order(found).unwrap_or_else(|_| (0..found.len()).collect()).into_iter().rev() {
@@ -131,7 +149,16 @@ pub(super) fn unlisted<'a>(
         Some(last) => (version > Some(*last)).then_some((subject, version)),
         None => (first[subject] == version).then_some((subject, None)),
     };
-    deletions.into_iter().filter_map(deletion).collect()
+    let is_in = |last: &BTreeMap<String, i32>, it: &SchemaProposal| {
+        last.get(&it.subject).is_some_and(|last| it.version <= Some(*last))
+    };
+    let referenced = found.iter().filter(|it| is_in(&last_kept, it) && !is_in(&last_wanted, it));
+    Omitted {
+        deletions: deletions.into_iter().filter_map(deletion).collect(),
+        referenced: referenced
+            .map(|it| (&it.subject, it.version.filter(|_| listed.contains(&it.subject))))
+            .collect(),
+    }
 }
 
 #[cfg(test)]
@@ -178,8 +205,23 @@ mod tests {
             schema("used", 2, &[]),
         ];
         let verdict = SchemaVerdict { version: Some(2), ..SchemaVerdict::default() };
-        let omitted = unlisted(&found[1..2], &[verdict], &found);
-        assert_eq!(omitted, [(&"listed".to_owned(), Some(3)), (&"other".to_owned(), None)]);
+        let omitted = unlisted(&found[1..2], &[verdict], &found, |_| true);
+        assert_eq!(omitted.deletions, [(&"listed".to_owned(), Some(3)), (&"other".to_owned(), None)]);
+        assert_eq!(Vec::from_iter(omitted.referenced), [(&"used".to_owned(), None)]);
+    }
+
+    #[test]
+    fn a_foreign_or_new_schema_keeps_the_versions_up_to_its_reference() {
+        let mut found = [1, 2, 3, 4].map(|version| schema("own", version, &[])).to_vec();
+        let (own, user) = ("own".to_owned(), schema("user", 1, &[("own", Some(3))]));
+        let expected = Omitted {
+            deletions: vec![(&own, Some(4))],
+            referenced: BTreeSet::from([(&own, Some(2)), (&own, Some(3))]),
+        };
+        let verdicts = vec![SchemaVerdict { version: Some(1), ..SchemaVerdict::default() }; 2];
+        assert_eq!(unlisted(&[found[0].clone(), user.clone()], &verdicts, &found, |_| true), expected);
+        found.extend([user, schema("unused", 1, &[])]);
+        assert_eq!(unlisted(&found[..1], &verdicts, &found, |subject| subject == "own"), expected);
     }
 
     #[test]

@@ -1,9 +1,11 @@
-//! The state that a file describes or that a cluster has. Pure data.
+//! The state that files describe or that a cluster has. Pure data.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::PathBuf;
 
 use chronik_acl::Binding;
-use chronik_admin_types::v1::{QuotaEntity, SchemaProposal};
+use chronik_admin_types::v1::{QuotaEntity, SchemaProposal, quota_entity_text};
 use clap::ValueEnum;
 use strum::VariantArray;
 
@@ -19,7 +21,9 @@ pub(super) const ENTITY_KEYS: [(&str, &str, &str); 3] = [
 ];
 
 /// A top-level key of a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::VariantArray, strum::IntoStaticStr)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, strum::VariantArray, strum::IntoStaticStr,
+)]
 #[strum(serialize_all = "snake_case")]
 pub enum Section {
     Topics,
@@ -34,6 +38,50 @@ impl Section {
     pub(super) fn key(self) -> &'static str {
         self.into()
     }
+}
+
+/// Something that one document declares, and that one scope owns.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Object {
+    Topic(String),
+    Subject(String),
+    User(String),
+    Acl(Binding),
+    Quota(QuotaEntity),
+    Group(String),
+}
+
+impl Object {
+    pub fn section(&self) -> Section {
+        match self {
+            Self::Topic(_) => Section::Topics,
+            Self::Subject(_) => Section::Schemas,
+            Self::User(_) => Section::Users,
+            Self::Acl(_) => Section::Acls,
+            Self::Quota(_) => Section::Quotas,
+            Self::Group(_) => Section::Groups,
+        }
+    }
+}
+
+impl fmt::Display for Object {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Topic(name) => write!(f, "topic {name}"),
+            Self::Subject(name) => write!(f, "subject {name}"),
+            Self::User(name) => write!(f, "user {name}"),
+            Self::Acl(binding) => write!(f, "the ACL entry \"{binding}\""),
+            Self::Quota(entity) => write!(f, "the quota for {}", quota_entity_text(entity)),
+            Self::Group(name) => write!(f, "group {name}"),
+        }
+    }
+}
+
+/// Where the password of a new user is read from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum PasswordSource {
+    File(PathBuf),
+    Variable(String),
 }
 
 /// The limits of a quota, by Kafka's names.
@@ -76,6 +124,43 @@ impl State {
             Section::Groups => self.groups.is_some(),
         };
         Section::VARIANTS.iter().copied().filter(is_managed).collect()
+    }
+
+    /// Adds the objects of another state, and manages its sections too.
+    pub fn extend(&mut self, other: Self) {
+        fn add<C: Default + IntoIterator + Extend<C::Item>>(section: &mut Option<C>, more: Option<C>) {
+            if let Some(more) = more {
+                section.get_or_insert_default().extend(more);
+            }
+        }
+        add(&mut self.topics, other.topics);
+        add(&mut self.schemas, other.schemas);
+        add(&mut self.users, other.users);
+        add(&mut self.acls, other.acls);
+        add(&mut self.quotas, other.quotas);
+        add(&mut self.groups, other.groups);
+    }
+
+    /// Removes all other objects. The managed sections stay the same.
+    pub fn retain(&mut self, keeps: impl Fn(&Object) -> bool) {
+        if let Some(topics) = &mut self.topics {
+            topics.retain(|name, _| keeps(&Object::Topic(name.clone())));
+        }
+        if let Some(schemas) = &mut self.schemas {
+            schemas.retain(|it| keeps(&Object::Subject(it.subject.clone())));
+        }
+        if let Some(users) = &mut self.users {
+            users.retain(|name| keeps(&Object::User(name.clone())));
+        }
+        if let Some(acls) = &mut self.acls {
+            acls.retain(|binding| keeps(&Object::Acl(binding.clone())));
+        }
+        if let Some(quotas) = &mut self.quotas {
+            quotas.retain(|entity, _| keeps(&Object::Quota(entity.clone())));
+        }
+        if let Some(groups) = &mut self.groups {
+            groups.retain(|name, _| keeps(&Object::Group(name.clone())));
+        }
     }
 
     /// Stops managing all other sections.

@@ -1,4 +1,4 @@
-//! Parses YAML and TOML into one tree whose nodes know their lines. Pure.
+//! Parses YAML and TOML into trees whose nodes know their lines. Pure.
 //!
 //! Scalars stay text, so YAML's guesses about types never change a name such as `no` or `1.10`.
 //!
@@ -75,8 +75,8 @@ pub(super) enum Value {
     Map(BTreeMap<String, Node>),
 }
 
-/// Parses a file, which may begin with a byte order mark.
-pub(super) fn parse(bytes: &[u8], format: Format) -> Result<Node, FileError> {
+/// Parses a file, which may begin with a byte order mark, into its documents. An empty file is one empty mapping.
+pub(super) fn parse(bytes: &[u8], format: Format) -> Result<Vec<Node>, FileError> {
     let decoded = text_file::decode(bytes);
     let lines = Lines::of(decoded.text.as_bytes());
     let first_replaced = decoded.text.find(char::REPLACEMENT_CHARACTER).unwrap_or_default();
@@ -96,7 +96,7 @@ pub(super) fn parse(bytes: &[u8], format: Format) -> Result<Node, FileError> {
                 let message = format!("invalid TOML: {}; fix the syntax", error.message());
                 FileError { line: lines.at(span.start), key: found.trim().to_owned(), message }
             })?;
-            from_toml(&Spanned::new(root.span(), DeValue::Table(root.into_inner())), &lines, 0)
+            Ok(vec![from_toml(&Spanned::new(root.span(), DeValue::Table(root.into_inner())), &lines, 0)?])
         }
     }
 }
@@ -162,10 +162,10 @@ struct Open {
     children: Vec<Measured>,
 }
 
-fn yaml(text: &str) -> Result<Node, FileError> {
+fn yaml(text: &str) -> Result<Vec<Node>, FileError> {
     let mut open: Vec<Open> = Vec::new();
     let mut anchors: HashMap<usize, Measured> = HashMap::new();
-    let mut root: Option<Node> = None;
+    let mut roots = Vec::new();
     let mut expansion = 0;
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| {
@@ -237,16 +237,13 @@ fn yaml(text: &str) -> Result<Node, FileError> {
             Some(parent) => parent.children.push(complete),
             // An empty document, as after a trailing `---`.
             None if matches!(*complete.node.value, Value::Null) => {}
-            None if root.is_some() => {
-                return Err(FileError::at(
-                    complete.node.line,
-                    "a second YAML document begins; merge it into the first",
-                ));
-            }
-            None => root = Some(complete.node),
+            None => roots.push(complete.node),
         }
     }
-    Ok(root.unwrap_or_else(|| Node { line: 1, value: Rc::new(Value::Map(BTreeMap::new())) }))
+    if roots.is_empty() {
+        roots.push(Node { line: 1, value: Rc::new(Value::Map(BTreeMap::new())) });
+    }
+    Ok(roots)
 }
 
 /// Builds a mapping from alternating keys and values. Its own keys take precedence over those merged with `<<`.

@@ -1,13 +1,21 @@
+mod directories;
+mod teams;
+mod users;
+
 use std::cell::RefCell;
 use std::fmt::Write;
+use std::path::Path;
 use std::pin::Pin;
 
 use chronik_admin_types::v1::{AclEntry, Acls, Effect, GroupLoss, TopicAnswer};
 use chronik_common::admin::command::Console;
 use chronik_common::admin::{AdminError, Attempt};
 
-use super::file::File;
-use super::plan::{Plan, Status, Step, check_cluster};
+use super::change::{Status, Step};
+use super::desired::{Desired, Options};
+use super::document::Document;
+use super::plan::{Plan, check_cluster};
+use super::scope::Scope;
 use super::state::{Section, State, Topic};
 use super::syntax::Format::{self, Toml, Yaml};
 use super::{cluster, execute, export, render};
@@ -47,26 +55,40 @@ quotas:
 
 const EMPTY: &str = "{topics: [], users: [], acls: [], quotas: []}";
 
-fn file(text: &str) -> File {
-    File::parse("f", text.as_bytes(), Yaml).unwrap()
+fn parse(bytes: &[u8], format: Format, options: &Options) -> Result<Desired, String> {
+    Desired::merge(Document::parse_all("f", Path::new("."), bytes, format)?, options)
+}
+
+fn state(text: &str, format: Format) -> State {
+    parse(text.as_bytes(), format, &Options::default()).unwrap().state
+}
+
+fn file(text: &str) -> Desired {
+    parse(text.as_bytes(), Yaml, &Options::default()).unwrap()
 }
 
 fn error(text: impl AsRef<[u8]>, format: Format) -> String {
-    File::parse("f", text.as_ref(), format).unwrap_err().in_file("f")
+    parse(text.as_ref(), format, &Options::default()).unwrap_err()
+}
+
+/// Returns a file whose scope is the whole cluster.
+fn whole(text: &str, prune: bool, only: &[Section]) -> Desired {
+    parse(text.as_bytes(), Yaml, &Options { scope: Some(Scope::Cluster), only: only.to_vec(), prune })
+        .unwrap()
 }
 
 fn plan(wanted: &str, found: &str, prune: bool) -> Plan {
-    Plan::new(&file(wanted), &file(found).state, prune)
+    Plan::new(&whole(wanted, prune, &[]), &file(found).state)
 }
 
 fn written(state: &State, format: Format) -> String {
-    export::render(&export::document(state), format)
+    export::render(&export::document(state, None), format)
 }
 
 fn assert_round_trips(state: &State) {
-    let json = serde_json::to_string(&export::document(state)).unwrap();
+    let json = serde_json::to_string(&export::document(state, None)).unwrap();
     for (text, format) in [(written(state, Yaml), Yaml), (written(state, Toml), Toml), (json, Yaml)] {
-        assert_eq!(&File::parse("f", text.as_bytes(), format).unwrap().state, state, "{text}");
+        assert_eq!(&self::state(&text, format), state, "{text}");
     }
 }
 
@@ -86,7 +108,7 @@ fn awkward_names_read_back_and_stay_text() {
     for format in [Yaml, Toml] {
         let text = written(&state, format);
         assert_eq!(chronik_util::screen::visible_lines(&text), text);
-        assert_eq!(File::parse("f", text.as_bytes(), format).unwrap().state, state);
+        assert_eq!(self::state(&text, format), state);
     }
     let shown = render::plan(&plan(r#"users: ["a\n- topic b\e[2J"]"#, EMPTY, false), None);
     assert!(shown.starts_with("+ user a\\n- topic b\\u001b[2J\n"), "{shown}");
@@ -97,7 +119,7 @@ fn a_byte_order_mark_and_crlf_change_nothing() {
     let state = file(SHOP).state;
     for format in [Yaml, Toml] {
         let text = format!("\u{feff}{}", written(&state, format).replace('\n', "\r\n"));
-        assert_eq!(File::parse("f", text.as_bytes(), format).unwrap().state, state);
+        assert_eq!(self::state(&text, format), state);
     }
     assert!(error("\u{feff}users: []\r\n\r\nuser: []\r\n", Yaml).starts_with("f:3: user: "));
 }
@@ -113,7 +135,7 @@ fn settings_may_be_numbers_booleans_lists_and_dotted_keys() {
     assert_eq!(file(yaml).state, expected.state);
     let toml = "[[topics]]\nname = 'a'\n[topics.config]\nretention.ms = 1_000\npreallocate = true\n\
                 segment.bytes = 0x100_0000\n'min.cleanable.dirty.ratio' = 0.5\ncleanup.policy = ['compact', 'delete']";
-    assert_eq!(File::parse("f", toml.as_bytes(), Toml).unwrap().state, expected.state);
+    assert_eq!(state(toml, Toml), expected.state);
 }
 
 #[test]
@@ -132,13 +154,23 @@ fn errors_name_file_line_and_key() {
         "- a",
         "users: []\ntopics:\n",
         "users: []\nusers: []",
-        "users: []\n---\ntopics: []",
+        "users: [a]\n---\nusers: [a]",
+        "cluster_id: a\n---\ncluster_id: b",
+        "scope: cluster",
+        "scope: payments.*",
+        "scope: {resources: []}",
+        "scope: {resources: '*'}",
+        "scope: {resources: [a*b]}",
+        "scope: {users: ['User:']}",
+        "scope: {topics: [a]}",
         "users: [a\ntopics: []",
         "users: [a]\n\0topics: []",
         "users:\n- !secret a",
         "users: &a [*a]",
         "users:\n- a\n- a",
         "users:\n- {name: a, password: b}",
+        "users:\n- {name: a, password_env: $B}",
+        "users:\n- {name: a, password_env: B, password_file: b}",
         "kind: Topics\ntopics: []",
         "topics:\n- name: a\n  partitons: 3",
         "topics:\n- partitions: 3",
@@ -194,7 +226,7 @@ fn no_truncated_file_panics() {
     for format in [Yaml, Toml] {
         let text = written(&file(SHOP).state, format);
         for end in 0..text.len() {
-            let _ = File::parse("f", &text.as_bytes()[..end], format);
+            let _ = parse(&text.as_bytes()[..end], format, &Options::default());
         }
     }
 }
@@ -257,12 +289,9 @@ fn equal_states_have_no_plan() {
 fn prune_spares_omitted_sections_and_internal_topics() {
     let mut found = file(SHOP).state;
     found.topics.as_mut().unwrap().insert("__consumer_offsets".into(), Topic::default());
-    let titles =
-        |file: &File| Plan::new(file, &found, true).changes.iter().map(render::title).collect::<Vec<_>>();
-    assert_eq!(titles(&file("users: []")), ["user alice"]);
-    let mut only_topics = file(EMPTY);
-    only_topics.state.keep_only(&[Section::Topics]);
-    assert_eq!(titles(&only_topics), ["topic orders", "topic payments.v1"]);
+    let titles = |it: Desired| Plan::new(&it, &found).changes.iter().map(render::title).collect::<Vec<_>>();
+    assert_eq!(titles(whole("users: []", true, &[])), ["user alice"]);
+    assert_eq!(titles(whole(EMPTY, true, &[Section::Topics])), ["topic orders", "topic payments.v1"]);
 }
 
 #[test]
@@ -344,7 +373,7 @@ async fn a_failure_stops_the_plan_and_keeps_the_passwords() {
     let exit_code = execute::apply(&mut plan.changes, &Person(None), async |steps| {
         sent.borrow_mut().extend(steps.clone());
         match steps[0] {
-            Step::CreateUser(_) => Ok(Some("generated".into())),
+            Step::CreateUser(..) => Ok(Some("generated".into())),
             Step::AlterTopic { .. } => {
                 Err(AdminError::Unreachable(vec![Attempt { url: "URL".into(), cause: "refused".into() }]))
             }
