@@ -142,6 +142,16 @@ def test_a_custom_server_of_okta_works(mocks, desk):
     assert {agent.partition("/")[0] for agent in mocks.okta.user_agents} == {"chronik"}
 
 
+def test_a_login_file_of_version_2_6_works(mocks, desk):
+    assert_logs_in(log_in(desk, mocks.plain))
+    stored = json.loads(desk.file.read_text())
+    del stored["endpoints"]["token_endpoint_auth_methods_supported"]
+    assert stored["provider"].keys() == {"issuer", "client_id"}, "version 2.6 rejects further fields"
+    desk.file.write_text(json.dumps(stored))
+    assert_refreshes(desk)
+    desk.ok("context", "logout")
+
+
 def test_a_key_that_is_never_published_is_no_passing_fault(mocks, desk):
     verdict = "not signed by any key that its issuer publishes"
     assert_fails(log_in(desk, mocks.org), 4, verdict)
