@@ -108,15 +108,18 @@ def test_letters_wait_for_the_quota_of_their_owner(nodes):
     until(lambda: letters(nodes, "bills") == 10, "the others are written")
 
 
-def test_a_new_name_needs_the_right_to_read_records(nodes, topic, tmp_path):
+def test_a_new_name_needs_both_rights_to_records(nodes, topic, tmp_path):
     plain, reader = operator_key(nodes, tmp_path / "plain"), operator_key(nodes, tmp_path / "reader", "--allow", "records:read")
     checker.create(nodes, topic, 1, 1)
     ctl(nodes, "topic", "delete", topic, "--yes")
     for command in (("restore",), ("topic", "undelete")):
         denied = nodes.any_node().ctl(*command, topic, "--as", "mine", *plain)
         assert denied.returncode == 4 and "records:read" in denied.stderr, denied.stderr
+        denied = nodes.any_node().ctl(*command, topic, "--as", "mine", *reader)
+        assert denied.returncode == 4 and "--allow records:read --allow records:write" in denied.stderr, denied.stderr
     ctl(nodes, "topic", "undelete", topic, "--dry-run", *plain)
-    ctl(nodes, "topic", "undelete", topic, "--as", "mine", *reader)
+    both = operator_key(nodes, tmp_path / "both", "--allow", "records:read", "--allow", "records:write")
+    ctl(nodes, "topic", "undelete", topic, "--as", "mine", *both)
 
 
 def test_a_restore_directs_letters_to_an_existing_topic_only_with_rights_to_records(nodes, archived, tmp_path):

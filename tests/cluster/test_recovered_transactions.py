@@ -14,7 +14,8 @@ import transactional
 import wire
 from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
-from linking import begin_transaction, ctl, producer_of, send
+from linking import WITH_ACLS, begin_transaction, ctl, producer_of, send
+from teams import Caller, acl
 from transactional import SECONDS
 from waiting import until
 
@@ -130,7 +131,11 @@ def test_health_names_the_transactions_that_a_rollback_splits_and_a_remedy():
         found = {finding["code"]: finding["objects"] for finding in early.admin("/admin/v1/health")["findings"]}
         return "incomplete_transactions" in found and found
 
-    with clusters.Cluster(3, settings={"broker": {"offsets_topic_num_partitions": 1}}) as cluster:
+    def shown_to(user, *grants):
+        Caller(early).must("POST", "acls", {"acls": [acl(f"User:{user}", "all", *grant) for grant in grants]})
+        return {it["code"]: it["objects"] for it in Caller(early).bound(f"User:{user}").get("health")["findings"]}
+
+    with clusters.Cluster(3, settings=WITH_ACLS | {"broker": {"offsets_topic_num_partitions": 1}}) as cluster:
         early, admin = cluster.node(3), AdminClient({"bootstrap.servers": cluster.bootstrap})
         for name in ("input", "output"):
             admin.create_topics([NewTopic(name, 1, replica_assignment=[[early.id]])])[name].result(30)
@@ -156,6 +161,11 @@ def test_health_names_the_transactions_that_a_rollback_splits_and_a_remedy():
         found = until(findings, "health reports the transactions", 90)
         (producer,), (remedy,) = found["incomplete_transactions"], found["offsets_ahead_of_output"]
         assert producer.startswith("'copier' (begun from ") and "markers lost in output-0" in producer
+        own = shown_to("team", ("topic", "input"), ("topic", "output"), ("group", "copier"), ("transactional_id", "copier"))
+        assert own["incomplete_transactions"] == ["transaction copier", "topic output"]
+        assert own["offsets_ahead_of_output"] == [remedy] and own["no_fault_tolerance"] == ["input-0", "output-0"]
+        other = shown_to("other", ("topic", "other"))
+        assert other["incomplete_transactions"] == [] and not any(other.get(code) for code in own if code != "recovered_metadata")
         assert transactional.offsets(cluster, "copier", "input")[0] == 5
         assert ctl(cluster, "health", codes=(10,))["verdict"] == "degraded"
         with pytest.raises(KafkaException):

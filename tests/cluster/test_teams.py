@@ -187,6 +187,7 @@ REQUESTS = {
     "GET nodes": [""],
     "GET nodes/{id}": ["nodes/1"],
     "GET openapi.json": [""],
+    "GET own-access": [""],
     "GET partitions": ["", "partitions?topic=$.@", "partitions?match=*q7*"],
     "GET partitions/{topic}/{partition}": ["partitions/$.@/0"],
     "GET raft": ["", "raft?topic=$.@"],
@@ -241,7 +242,8 @@ STREAMS_AND_UNDO = {"GET events", "GET watch", "POST audit-entries/{id}/undo"}
 NEED_A_CLUSTER_ACL = """
     DELETE acls, GET acls, POST acls, GET nodes/{id}/config, GET operations, GET operations/{id},
     POST partitions/{topic}/{partition}/leader, POST partitions/{topic}/{partition}/replicas, DELETE quotas, GET quotas,
-    PATCH quotas, GET settings, GET users, POST users, DELETE users/{user}, PUT users/{user}/password
+    PATCH quotas, GET settings, GET users, POST users, DELETE users/{user}, PUT users/{user}/password,
+    GET users/{user}/deletion
 """
 NEED_AN_UNBOUND_KEY = """
     POST /admin/add-node, POST /admin/rebalance, POST /admin/remove-node, GET backup, GET backup/clusters, POST backup/resume,
@@ -328,7 +330,7 @@ def test_a_hidden_name_cannot_be_found_through_an_id_a_filter_or_a_collision(tea
     admin.must("POST", "acls", {"acls": [acl("User:wide", "all", "topic", "*", pattern_type="literal")]})
     admin.must("POST", "acls", {"acls": [acl("User:wide", "all", "topic", "bq7.", permission="deny")]})
     ids = {it["topic"]: it["topic_id"] for it in admin.get("deleted-topics")["topics"]}
-    assert everything.send("POST", f"topics/{ids['aq7.gone']}/undelete", DRY).status == 200
+    assert a.send("POST", f"topics/{ids['aq7.gone']}/undelete", DRY).status == 200
     by_id = everything.send("POST", f"topics/{ids['bq7.gone']}/undelete", {"new_name": "taken"})
     assert by_id.status == 404 and MARKER not in by_id.text
     collision = everything.send("POST", "topics", {"topic": "bq7_orders"})
@@ -471,7 +473,7 @@ def test_the_commands_of_a_team_need_no_denied_request(teams, tmp_path):
         assert "aq7." in completed(*words) and MARKER not in completed(*words), words
 
     file = tmp_path / "team.yaml"
-    exported = operator.ctl("export")
+    exported = operator.ctl("export", "--scope", "resource=aq7*")
     assert exported.returncode == 0 and "users, acls, quotas" in exported.stderr
     assert MARKER not in exported.stdout
     file.write_text(exported.stdout.replace("topics:\n", "topics:\n  - name: aq7.applied\n", 1))
@@ -574,7 +576,7 @@ def test_a_team_can_check_its_own_acls_and_denials_have_usable_remedies(teams):
     assert reader.get(f"{check}bq7.orders") == reader.get(f"{check}bq7.absent")
     for caller, code in [(reader, "forbidden"), (teams.a, "acl_denied")]:
         assert caller.send("GET", f"{check.replace(A, B)}aq7.orders").json()["code"] == code
-    assert "does not accept" not in output(reader, "acl list", 4)
+    assert "does not accept" not in output(reader, "acl list --topic aq7.orders", 4)
     assert "reveals the names" in output(reader, "operation list", 4)
     assert "resources of other teams" in teams.a.send("POST", "users", {"name": "x"}).json()["hint"]
     assert "resources of other teams" in output(reader, f"acl check --principal {A} --operation alter --cluster", 10)

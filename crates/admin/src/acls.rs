@@ -3,7 +3,7 @@
 //! Must never: create only some of the requested entries.
 
 use chronik_admin_types::v1::{
-    AclEntry, CHECK_ACLS, CREATE_ACLS, ChangedAcls, DELETE_ACLS, LIST_ACLS, Object,
+    AclEntry, AuditAction, CHECK_ACLS, CREATE_ACLS, ChangedAcls, DELETE_ACLS, LIST_ACLS, Object,
 };
 use chronik_history::Subject;
 use chronik_history::exact::BySubject;
@@ -34,12 +34,12 @@ pub(super) fn routes() -> Vec<Route> {
                 normalize(&mut entry.principal, &mut entry.host);
             }
             let change = call.access.create_acl_entries(&request.acls, call.dry_run, &call.consequences);
-            record_each(&call, &request.acls, change).await
+            record_each(&call, CREATE_ACLS.action(), &request.acls, change).await
         }),
         Route::change(&DELETE_ACLS, async |call, (), request| {
             let acls = call.access.select_acl_entries(request.filters).await?;
             let change = call.access.delete_acl_entries(&acls, call.dry_run, &call.consequences);
-            record_each(&call, &acls, change).await
+            record_each(&call, DELETE_ACLS.action(), &acls, change).await
         }),
     ]
 }
@@ -57,12 +57,14 @@ pub(super) fn normalize(principal: &mut String, host: &mut String) {
 }
 
 /// Every entry has its own audit entry, as when Kafka clients change the lists.
-async fn record_each(
+pub(super) async fn record_each(
     call: &ChangeCall,
+    action: AuditAction,
     acls: &[AclEntry],
     change: impl Future<Output = Result<(), ServiceError>>,
 ) -> Result<Audited<ChangedAcls>, ApiError> {
-    let audits: Vec<_> = acls.iter().map(|entry| call.audit(Object::Other(entry.to_string()))).collect();
+    let audits: Vec<_> =
+        acls.iter().map(|entry| call.audit_as(action, Object::Other(entry.to_string()))).collect();
     let result = change.await;
     let outcome = result.as_ref().err().map_or(OK, |error| error.code.as_str());
     let (mut exact, mut trace) = (BySubject::new(call.consequences.take_exact()), Trace::default());

@@ -5,7 +5,9 @@ use axum::extract::rejection::QueryRejection;
 use axum::http::header::{ALLOW, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use chronik_admin_types::ErrorCode::{self, InvalidRequest, MethodNotAllowed, TooManyFailures};
+use chronik_admin_types::ErrorCode::{
+    self, InvalidRequest, MethodNotAllowed, QuotaExceeded, TooManyFailures,
+};
 use chronik_admin_types::{PROBLEM_JSON, Problem};
 use chronik_node::base::errors::ServiceError;
 
@@ -80,6 +82,14 @@ impl ApiError {
 
     pub(super) fn into_problem(self) -> Problem {
         *self.problem
+    }
+
+    /// The user of a bound caller has used up a quota.
+    pub(super) fn quota_exceeded(principal: &str, quota: &str, wait: std::time::Duration) -> Self {
+        let retry_after = wait.as_secs().saturating_add(1);
+        let detail = format!("{principal} has exceeded its quota {quota}");
+        let hint = format!("wait {retry_after} s, or ask an administrator to raise the quota");
+        Self { retry_after, ..Self::new(429, QuotaExceeded, detail, hint) }
     }
 
     /// The caller has sent too many wrong keys, and may try again after `retry_after` seconds.

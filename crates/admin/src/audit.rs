@@ -22,7 +22,7 @@ use chronik_admin_types::{OperationView, Problem};
 use chronik_history::{Consequences, ExactChange, Note};
 
 use crate::api_error::ApiError;
-use crate::auth::allow;
+use crate::auth::{allow, is_self_service};
 use crate::call::Call;
 use crate::idempotency::Repeated;
 
@@ -227,7 +227,10 @@ impl Audit<'_> {
         complete: impl FnOnce(&mut Note, &T) -> Option<&'static str>,
     ) -> Result<Audited<T>, ApiError> {
         // Authentication lets an operator reach an `AuditedAdmin` endpoint, so that its attempt gets an entry.
-        if let Err(denial) = allow(&self.call.principal, self.call.declaration.access.role()) {
+        let (principal, access) = (&self.call.principal, self.call.declaration.access);
+        if !is_self_service(access, principal)
+            && let Err(denial) = allow(principal, access.role())
+        {
             return Err(self.fail(denial));
         }
         let result = match change.await {

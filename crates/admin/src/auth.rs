@@ -84,8 +84,7 @@ impl Authenticator {
         if forwarded.is_none() && !principal.has_token() {
             record_key_use(&self.server, &principal.key_id, &host);
         }
-        let is_self_service = access == Access::AdminOrBound && principal.kafka_principal.is_some();
-        let role = if is_self_service { Role::Read } else { access.admitted_role() };
+        let role = if is_self_service(access, &principal) { Role::Read } else { access.admitted_role() };
         allow_binding(&self.server, &principal)
             .and_then(|()| allow(&principal, role))
             .inspect_err(|refusal| note(refusal, Some(&principal.key_id)))?;
@@ -153,6 +152,11 @@ pub(super) async fn accept_key(
     }
 }
 
+/// Whether the handler decides which role suffices, because the caller can act only on its own principal.
+pub(super) fn is_self_service(access: Access, principal: &Principal) -> bool {
+    access == Access::AdminOrBound && principal.kafka_principal.is_some()
+}
+
 /// Rejects a key whose role does not suffice.
 pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError> {
     if principal.role >= needed {
@@ -218,7 +222,7 @@ fn allow_binding(server: &Server, principal: &Principal) -> Result<(), ApiError>
 }
 
 /// Rejects a key that lacks a right.
-fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
+pub(super) fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
     if Right::in_effect(principal.role, &principal.allow).contains(&needed) {
         return Ok(());
     }
@@ -228,14 +232,15 @@ fn allow_right(principal: &Principal, needed: Right) -> Result<(), ApiError> {
         format!("an admin can add {needed} to allow in your rule under [[oidc.grants]]")
     } else {
         let create = CommandLine::new("chronikctl key create NAME").option("--role", role);
-        let create = create.option("--allow", needed);
+        let rights = principal.allow.iter().chain([&needed]);
+        let create = rights.fold(create, |line, right| line.option("--allow", right));
         let create = principal.kafka_principal.iter().fold(create, |line, it| line.option("--principal", it));
         format!("an admin can create a key with it: {create}")
     };
     Err(ApiError::forbidden(detail, hint))
 }
 
-/// Rejects a key that may not read a topic's records but gives them another name, to which other ACLs apply.
+/// Rejects a key that may not read and write records but gives a topic's records another name, to which other ACLs apply.
 pub(super) fn allow_new_name(
     call: &Call,
     name: Option<&String>,
@@ -244,7 +249,8 @@ pub(super) fn allow_new_name(
     if new_name.is_none() || new_name == name || call.access.acl_settings().is_none() {
         return Ok(());
     }
-    allow_right(&call.principal, Right::ReadRecords)
+    allow_right(&call.principal, Right::ReadRecords)?;
+    allow_right(&call.principal, Right::WriteRecords)
 }
 
 /// Returns the principal of the request's key. `image` has the keys besides the first one.

@@ -123,6 +123,7 @@ pub enum ErrorCode {
     ProviderUnavailable,
     ProxyLimit,
     QuorumAtRisk,
+    QuotaExceeded,
     RegistryDisabled,
     RegistryReadOnly,
     RegistryUnavailable,

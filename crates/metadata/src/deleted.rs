@@ -6,12 +6,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use chronik_acl::{Authorizer, Binding, Permission, ResourceType};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::command::Outcome;
 use super::image::{MetadataImage, Topic};
+use super::level::SAFEGUARD_LEVEL;
 use super::partition::GroupId;
 
 /// The most partitions that are kept. Those of the topics that were deleted first go when there are more.
@@ -27,6 +29,42 @@ pub struct DeletedTopic {
     pub topic: Topic,
     /// When it was deleted, in milliseconds since 1970, by the clock of the proposer.
     pub at_ms: i64,
+    /// Its position in the order of deletions; 0 before [`SAFEGUARD_LEVEL`].
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub serial: u64,
+}
+
+/// The ACL entries that were created or deleted while a topic could be undeleted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(u64, Vec<(Binding, u64)>)", into = "(u64, Vec<(Binding, u64)>)")]
+pub(crate) struct LaterAcls {
+    /// The serial of the last deletion.
+    serial: u64,
+    /// For each entry, the serial of the last deletion before its last change.
+    entries: RedBlackTreeMapSync<Binding, u64>,
+}
+
+impl LaterAcls {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.serial == 0 && self.entries.is_empty()
+    }
+}
+
+impl From<(u64, Vec<(Binding, u64)>)> for LaterAcls {
+    fn from((serial, entries): (u64, Vec<(Binding, u64)>)) -> Self {
+        Self { serial, entries: entries.into_iter().collect() }
+    }
+}
+
+impl From<LaterAcls> for (u64, Vec<(Binding, u64)>) {
+    fn from(LaterAcls { serial, entries }: LaterAcls) -> Self {
+        (serial, entries.iter().map(|(binding, serial)| (binding.clone(), *serial)).collect())
+    }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 impl MetadataImage {
@@ -39,6 +77,30 @@ impl MetadataImage {
     pub fn deleted_topic(&self, name: &str) -> Option<&DeletedTopic> {
         let same = self.deleted.values().map(AsRef::as_ref).filter(|deleted| deleted.topic.name == name);
         same.max_by_key(|deleted| deleted.at_ms)
+    }
+
+    /// Restricts the current ACLs to the rights that have existed without a break since a topic was deleted. A name
+    /// can pass to another owner, who must not get the records of the earlier one.
+    pub fn acls_since_deletion(&self, deleted: &DeletedTopic, current: &Authorizer) -> Authorizer {
+        let mut authorizer = current.clone();
+        for (binding, serial) in &self.later_acls.entries {
+            let resource = &binding.resource;
+            let applies = resource.kind == ResourceType::Cluster || resource.covers(&deleted.topic.name);
+            if applies && *serial >= deleted.serial {
+                authorizer.set(binding, binding.permission == Permission::Deny);
+                // With `allow_everyone_if_no_acl_found`, the resource must not become open. No client has this principal.
+                authorizer.set(&Binding { principal: String::new(), ..binding.clone() }, true);
+            }
+        }
+        authorizer
+    }
+
+    /// Records that an ACL entry was created or deleted.
+    pub(super) fn record_acl_change(&mut self, binding: &Binding) {
+        let is_relevant = matches!(binding.resource.kind, ResourceType::Topic | ResourceType::Cluster);
+        if is_relevant && self.level >= SAFEGUARD_LEVEL && !self.deleted.is_empty() {
+            self.later_acls.entries.insert_mut(binding.clone(), self.later_acls.serial);
+        }
     }
 
     /// The groups of the partitions whose topic can be undeleted.
@@ -65,8 +127,9 @@ impl MetadataImage {
     }
 
     /// Keeps a topic that has just been removed, and lets go of the oldest ones beyond the limit.
-    pub(super) fn keep_deleted(&mut self, deleted: DeletedTopic) {
-        self.put_deleted(deleted);
+    pub(super) fn keep_deleted(&mut self, topic: Topic, at_ms: i64) {
+        self.later_acls.serial += u64::from(self.level >= SAFEGUARD_LEVEL);
+        self.put_deleted(DeletedTopic { topic, at_ms, serial: self.later_acls.serial });
         while self.kept_groups.size() > MAX_DELETED_PARTITIONS
             && let Some((_, oldest)) = self.deleted.iter().map(|(id, deleted)| (deleted.at_ms, *id)).min()
         {
@@ -81,6 +144,9 @@ impl MetadataImage {
                 self.forget_deleted(*id);
             }
         }
+        let oldest = self.deleted.values().map(|deleted| deleted.serial).min().unwrap_or(u64::MAX);
+        let needed = self.later_acls.entries.iter().filter(|(_, serial)| **serial >= oldest);
+        self.later_acls.entries = needed.map(|(binding, serial)| (binding.clone(), *serial)).collect();
         Outcome::TopicsForgotten
     }
 
@@ -101,6 +167,9 @@ impl MetadataImage {
     pub(super) fn take_deleted(&mut self, id: &Uuid) -> Option<Arc<DeletedTopic>> {
         let taken = self.deleted.get(id).cloned()?;
         self.deleted.remove_mut(id);
+        if self.deleted.is_empty() {
+            self.later_acls = LaterAcls::default();
+        }
         for partition in &taken.topic.partitions {
             self.kept_groups.remove_mut(&partition.group);
         }

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::change_log::ChangeLog;
 use super::client_metrics::ClientMetricsConfigs;
-use super::deleted::{DeletedTopic, KeptGroups};
+use super::deleted::{DeletedTopic, KeptGroups, LaterAcls};
 use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
 use super::key::AccessKey;
@@ -144,6 +144,7 @@ pub struct MetadataImage {
     pub(super) policy: Arc<crate::Policy>,
     pub(super) accepts_exposure: bool,
     pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
+    pub(super) later_acls: LaterAcls,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: KeptGroups,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
@@ -650,6 +651,7 @@ impl PartialEq for MetadataImage {
             && self.links == other.links
             && self.timelines == other.timelines
             && self.deleted == other.deleted
+            && self.later_acls == other.later_acls
             && self.tombstones == other.tombstones
             && self.loads_in_use() == other.loads_in_use()
             && self.topics().eq(other.topics())

@@ -32,7 +32,8 @@ pub const FIRST_LEVEL: Level = 1;
 /// ACLs that a link revokes. An erasure can be repeated, and no registration retires a directory that a partition needs.
 /// The cluster has one policy ([`Command::ReportPolicy`]), and stops copying exposed topics ([`Command::MarkExposed`]).
 /// A member can take the addresses of one that is down ([`Standing::Relocated`]). Restores finish their partitions in
-/// batches ([`Command::FinishRestores`]). The policy can enable the schema registry.
+/// batches ([`Command::FinishRestores`]). The policy can enable the schema registry. The metadata records which ACL
+/// entries have changed since a topic was deleted.
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.

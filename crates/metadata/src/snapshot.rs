@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::broker::{Broker, BrokerId, Endpoints, FIRST_INCARNATION};
 use super::client_metrics::ClientMetricsConfigs;
-use super::deleted::DeletedTopic;
+use super::deleted::{DeletedTopic, LaterAcls};
 use super::erasure::TopicTombstone;
 use super::group_config::GroupConfigs;
 use super::image::{AdminKey, MetadataImage, Topic};
@@ -92,6 +92,8 @@ struct SerializeView<'a> {
     topics: Vec<&'a Topic>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     deleted: Vec<&'a DeletedTopic>,
+    #[serde(skip_serializing_if = "LaterAcls::is_empty")]
+    later_acls: &'a LaterAcls,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     tombstones: &'a [TopicTombstone],
 }
@@ -165,6 +167,8 @@ struct Read {
     #[serde(default)]
     deleted: Vec<DeletedTopic>,
     #[serde(default)]
+    later_acls: LaterAcls,
+    #[serde(default)]
     tombstones: Vec<TopicTombstone>,
 }
 
@@ -228,6 +232,7 @@ impl Serialize for MetadataImage {
             policy: &self.policy,
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
+            later_acls: &self.later_acls,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
         }
         .serialize(serializer)
@@ -280,6 +285,7 @@ impl TryFrom<Read> for MetadataImage {
         image.retired = Arc::new(read.retired);
         image.operations = Arc::new(read.operations.into_iter().map(|o| (o.id, o)).collect());
         image.tombstones = Arc::new(read.tombstones);
+        image.later_acls = read.later_acls;
         for deleted in read.deleted {
             image.put_deleted(deleted);
         }

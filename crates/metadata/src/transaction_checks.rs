@@ -40,6 +40,12 @@ pub struct TransactionCheck {
     /// Descriptions of the first producers whose transactions could not be verified.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unverified: Vec<String>,
+    /// The topics that lack markers of incomplete transactions.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub topics: BTreeSet<String>,
+    /// The topics of the transactions that could not be verified.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unverified_topics: BTreeSet<String>,
 }
 
 impl TransactionCheck {

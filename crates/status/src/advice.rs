@@ -92,6 +92,7 @@ suggestions! {
     DescribeGroup(&'a str) => [|group| (group)],
     DescribeNode(BrokerId) => [|_name| (1)],
     DescribeTopic(&'a str) => [|topic| (topic)],
+    DescribeUser(&'a str) => [|user| (user)],
     Grant(&'a str, Operation, Granted<'a>, Option<IpAddr>) => [|name|
         ("User:a", Operation::Read, Granted::Topic(name), None),
         ("User:a", Operation::All, Granted::TopicPrefix(name), Some([10, 0, 0, 1].into())),
@@ -139,6 +140,7 @@ impl Suggestion<'_> {
             Self::Health => CommandLine::new("health"),
             Self::ListAcls => CommandLine::new("acl list"),
             Self::ListTransactions => CommandLine::new("transaction list"),
+            Self::DescribeUser(user) => on("user describe", user),
             Self::ListUsers => CommandLine::new("user list"),
             Self::RaiseMessageLimit(topic, bytes) => {
                 on("topic alter", topic).option("--set", format!("{MAX_MESSAGE_BYTES}={bytes}"))

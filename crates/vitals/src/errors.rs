@@ -74,6 +74,11 @@ impl Errors {
         prefix(message, MAX_TEXT).clone_into(&mut entry.message);
     }
 
+    /// Keeps the entries that pass the test.
+    pub fn retain(&mut self, test: impl FnMut(&ErrorCount) -> bool) {
+        self.0.retain(test);
+    }
+
     /// The entries, in no order.
     pub fn entries(&self) -> &[ErrorCount] {
         &self.0

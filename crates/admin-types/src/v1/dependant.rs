@@ -58,16 +58,6 @@ pub struct DependantsRequest {
     pub delete_acls: Vec<AclEntry>,
 }
 
-impl DependantsRequest {
-    /// Whether it names a user or an ACL entry.
-    pub fn changes_access(&self) -> bool {
-        !(self.set_passwords.is_empty()
-            && self.delete_users.is_empty()
-            && self.create_acls.is_empty()
-            && self.delete_acls.is_empty())
-    }
-}
-
 /// A change of a topic's partitions or settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]

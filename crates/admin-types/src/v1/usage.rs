@@ -16,10 +16,14 @@ pub const TOPIC_USAGE: Endpoint<(), UsageList, 0> =
 /// Returns the last use of users.
 pub const USER_USAGE: Endpoint<(), UsageList, 0> = Endpoint::read(
     "/admin/v1/usage/users",
-    Access::Admin,
+    Access::AdminOrBound,
     &[Resource::User(Scope::Any), Resource::Client(Scope::Any)],
 )
-.describe("users", "Show the last use of users, and of their old passwords.")
+.acl(AclRule::Handler)
+.describe(
+    "users",
+    "Show the last use of users, and of their old passwords. A bound caller must name its own user.",
+)
 .query(&[("name", "only this user, with its clients")]);
 /// Returns the last use of API keys.
 pub const KEY_USAGE: Endpoint<(), UsageList, 0> = Endpoint::read(

@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::endpoint::{NAME, change_requests};
-use super::{Access, AclRule, AuditAction, Endpoint, HttpMethod, Resource, Scope};
+use super::{
+    Access, AclEntry, AclRule, AuditAction, Endpoint, HttpMethod, KeyView, QuotaView, Resource, Scope,
+};
 
 /// Lists the users that can authenticate on the Kafka port.
 pub const LIST_USERS: Endpoint<(), Users, 0> =
@@ -29,30 +31,58 @@ pub const CREATE_USER: Endpoint<CreateUserRequest, NewPassword, 0> = Endpoint::c
 pub const SET_PASSWORD: Endpoint<SetPasswordRequest, NewPassword> = Endpoint::change(
     HttpMethod::Put,
     "/admin/v1/users/{user}/password",
-    Access::Admin,
+    Access::AdminOrBound,
     &[Resource::User(Scope::Path("user"))],
     AuditAction::new("user.password")
         .phrase("password changed")
         .undo_alternative("use chronikctl user password"),
     r#"{"reason": "its laptop was lost"}"#,
 )
-.acl(AclRule::Cluster(Operation::Alter))
-.describe("users", "Change a user's password. Connections end as soon as their password is no longer valid.")
+.acl(AclRule::Handler)
+.describe(
+    "users",
+    "Change a user's password. Connections end as soon as their password is no longer valid. For its own user, a \
+     bound caller needs only the role operator and both rights to records.",
+)
 .query(&[NAME])
 .without_plan();
 /// Deletes a user.
-pub const DELETE_USER: Endpoint<DeleteUserRequest, UserView> = Endpoint::change(
+pub const DELETE_USER: Endpoint<DeleteUserRequest, DeletedUser> = Endpoint::change(
     HttpMethod::Delete,
     "/admin/v1/users/{user}",
     Access::Admin,
-    &[Resource::User(Scope::Path("user"))],
-    AuditAction::new("user.delete").phrase("deleted").undo_alternative("use chronikctl user create"),
+    &[Resource::User(Scope::Path("user")), Resource::Acl(Scope::Any), Resource::Key(Scope::Any)],
+    AuditAction::new("user.delete").phrase("deleted").undo_alternative(
+        "its password and keys are gone: use chronikctl user create and key create. Its ACL entries have audit entries of \
+         their own, which can be undone",
+    ),
     r#"{"reason": "the service is gone"}"#,
 )
 .acl(AclRule::Cluster(Operation::Alter))
-.describe("users", "Delete a user, and end its connections.")
+.describe("users", "Delete a user with its bound keys and its allowing ACL entries, and end its connections.")
 .query(&[NAME])
+.slow()
 .without_plan();
+/// Previews the deletion of a user.
+pub const USER_DELETION: Endpoint<(), UserDeletion> = Endpoint::read(
+    "/admin/v1/users/{user}/deletion",
+    Access::Admin,
+    &[Resource::User(Scope::Path("user")), Resource::Acl(Scope::Any), Resource::Key(Scope::Any)],
+)
+.acl(AclRule::Cluster(Operation::Alter))
+.query(&[NAME])
+.describe(
+    "users",
+    "List the keys and ACL entries that a deletion of the user would change. The user need not exist.",
+);
+/// Describes the principal of a bound caller.
+pub const OWN_ACCESS: Endpoint<(), OwnAccess, 0> = Endpoint::read(
+    "/admin/v1/own-access",
+    Access::Read,
+    &[Resource::User(Scope::Any), Resource::Acl(Scope::Any), Resource::Quota(Scope::Any)],
+)
+.acl(AclRule::Handler)
+.describe("users", "Show the user, the ACL entries and the quotas that apply to a bound caller's principal.");
 
 pub(super) const ACTIONS: &[AuditAction] =
     &[CREATE_USER.action(), SET_PASSWORD.action(), DELETE_USER.action()];
@@ -76,6 +106,45 @@ pub struct UserView {
     /// When the previous password expires, in milliseconds since 1970; absent if none is valid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_password_until_ms: Option<i64>,
+}
+
+/// The further effects of deleting a user.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct UserDeletion {
+    /// The keys that are bound to its principal.
+    pub revoked_keys: Vec<KeyView>,
+    /// The entries that allow its principal something. Its denials stay.
+    pub deleted_acls: Vec<AclEntry>,
+    /// Denials for its principal. They keep resources closed that `allow_everyone_if_no_acl_found` would open.
+    pub created_acls: Vec<AclEntry>,
+    /// Whether a rule under `[[oidc.grants]]` in this node's configuration names its principal. That rule stays.
+    pub has_grant: bool,
+}
+
+/// A deleted user.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DeletedUser {
+    /// The user. It has no mechanisms if it had only keys or ACL entries.
+    #[serde(flatten)]
+    pub user: UserView,
+    /// What has ended with it.
+    #[serde(flatten)]
+    pub effects: UserDeletion,
+}
+
+/// `GET /admin/v1/own-access`. It is empty for a caller that is not bound.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct OwnAccess {
+    /// The caller's principal.
+    pub principal: Option<String>,
+    /// Its user, if that has a password.
+    pub user: Option<UserView>,
+    /// The entries for it and for `User:*`. A denial has the name `(hidden)` unless the caller may describe that resource.
+    pub acls: Vec<AclEntry>,
+    /// The quotas for its user, and the defaults for users and client ids.
+    pub quotas: Vec<QuotaView>,
 }
 
 /// `POST /admin/v1/users`.

@@ -128,10 +128,10 @@ fn of_finding(view: &AclView, event: &Event, finding: &FindingEvent) -> Option<E
     is_visible.then(|| Event { object: event.object.clone(), message, ..head(event) })
 }
 
-/// Only the caller's own changes show their author, address and reason.
+/// Only the changes of the caller's team show their author, address and reason.
 fn change(view: &AclView, change: &Change) -> Option<Change> {
     let values = values(view, change)?;
-    let is_own = change.key_id == *view.key_id || view.is_own_client(Some(&change.principal));
+    let is_own = view.is_own_key(&change.key_id) || view.is_own_client(Some(&change.principal));
     let entry = if is_own {
         AuditEntry { values, ..change.entry.clone() }
     } else {

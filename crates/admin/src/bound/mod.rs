@@ -9,7 +9,9 @@
 pub(crate) mod groups;
 pub(crate) mod guard;
 pub(crate) mod history;
+pub(crate) mod quotas;
 pub(crate) mod topics;
+pub(crate) mod users;
 
 use std::net::IpAddr;
 
@@ -39,7 +41,10 @@ pub(crate) fn view_of(
     let forwarded = request.get::<ClientAddress>().map(|client| client.0);
     let address = forwarded.or_else(|| request.get::<PeerAddress>().map(|peer| peer.0));
     match (server.access.acl_authorizer(), address) {
-        (Some(authorizer), Some(address)) => Ok(Some(AclView::new(authorizer, principal, key_id, address))),
+        (Some(authorizer), Some(address)) => {
+            let view = AclView::new(authorizer, principal, key_id, address);
+            Ok(Some(view.with_team_keys(&server.context.metadata.image())))
+        }
         _ => Err(denial::without_acls(principal).into()),
     }
 }

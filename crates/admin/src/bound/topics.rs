@@ -1,6 +1,6 @@
 //! The operations that changes of topics need, where they depend on the request.
 
-use chronik_acl::Operation::{Alter, AlterConfigs, Create, Delete, Describe, Read};
+use chronik_acl::Operation::{Alter, AlterConfigs, Create, Delete, Describe, Read, Write};
 use chronik_acl::ResourceType::Topic;
 use chronik_admin_types::ErrorCode::UnknownTopic;
 use chronik_admin_types::Problem;
@@ -46,7 +46,7 @@ pub(crate) fn require_deletion(caller: &Caller, topic: &str) -> Result<(), Servi
 }
 
 /// The caller must be able to delete the topic and to create it again. Other ACLs apply to a new name, so it must
-/// then also be able to read the records.
+/// then also be able to read the records under the old one, and to write them under the new one.
 pub(crate) fn require_undeletion(
     call: &Call,
     name_or_id: &str,
@@ -73,6 +73,7 @@ pub(crate) fn require_undeletion(
     let new_name = request.new_name.as_ref().unwrap_or(&topic);
     if *new_name != topic {
         caller.require(Read, Topic, &topic)?;
+        caller.require(Write, Topic, new_name)?;
     }
     Ok(require_creation(caller, new_name)?)
 }

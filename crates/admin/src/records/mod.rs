@@ -28,6 +28,7 @@ use chronik_kafka::Use;
 use chronik_kafka::backend::Identity;
 use chronik_node::base::errors::ServiceError;
 use chronik_node::data::record_access::EncodedPage;
+use chronik_quota::Key;
 use chronik_util::blocking;
 use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -36,6 +37,7 @@ use tokio::time::{Instant, timeout};
 use crate::api_error::ApiError;
 use crate::auth::allow;
 use crate::body::{parse_as, read, too_large};
+use crate::bound::quotas;
 use crate::call::Call;
 use crate::parameters::Name;
 use crate::route::Route;
@@ -119,6 +121,7 @@ async fn record_offsets(call: Call, Name(topic): Name, body: Body) -> Result<Res
 
 async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Response, ApiError> {
     let request: ReadRecordsRequest = read(&call.declaration, body).await?;
+    let quota = quotas::admit(&call, Key::ConsumerByteRate)?;
     let (partition, offset, encoding) = (request.partition, request.offset, call.encoding(ACCEPT));
     let action = if request.filter.is_some() { SEARCH_RECORDS } else { READ_RECORDS };
     let access = call.begin_access(action, &topic, None);
@@ -140,6 +143,7 @@ async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Respo
     };
     access.succeed(partition, offset..page.next_offset);
     let body = Bytes::from_owner(PageBody { page, _permit: permit });
+    quota.charge(body.len());
     Ok(([(CONTENT_TYPE, encoding.media_type())], body).into_response())
 }
 
@@ -216,6 +220,8 @@ async fn receive_write<T: DeserializeOwned + Send + 'static>(
     }
     let permit = acquire(&call.record_requests.writing, size * weight).await?;
     let bytes = to_bytes(body, size).await.map_err(|_| too_large())?;
+    // A client that is still sending its body would not get the rejection.
+    quotas::admit(call, Key::ProducerByteRate)?.charge(bytes.len());
     let request =
         blocking::run(move || parse_as(encoding, &declaration, &bytes)).await.ok_or_else(busy)??;
     Ok((request, permit))

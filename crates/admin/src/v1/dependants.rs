@@ -1,12 +1,10 @@
 //! The route that previews whom changes of topics, users and ACLs would affect.
 
-use chronik_acl::{CLUSTER_NAME, Operation, ResourceType};
-use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS, Role};
+use chronik_admin_types::v1::{DependantList, DependantsRequest, FIND_DEPENDANTS};
 
 use crate::acls::normalize;
 use crate::api_error::ApiError;
-use crate::auth::allow;
-use crate::bound::require_visible;
+use crate::bound::{require_visible, users};
 use crate::call::Call;
 use crate::route::Route;
 
@@ -15,10 +13,11 @@ pub(super) fn routes() -> Vec<Route> {
 }
 
 async fn find(call: Call, (): (), mut request: DependantsRequest) -> Result<DependantList, ApiError> {
-    if request.changes_access() {
-        allow(&call.principal, Role::Admin)?;
-        call.caller.require(Operation::Alter, ResourceType::Cluster, CLUSTER_NAME)?;
+    if !(request.delete_users.is_empty() && request.create_acls.is_empty() && request.delete_acls.is_empty())
+    {
+        users::require_administrator(&call)?;
     }
+    request.set_passwords.keys().try_for_each(|user| users::require_password_change(&call, user))?;
     for topic in request.alter_topics.keys().chain(&request.delete_topics) {
         require_visible(&call.caller, Some(topic))?;
     }

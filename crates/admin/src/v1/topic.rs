@@ -8,9 +8,9 @@ use chronik_admin_types::v1::{
 use chronik_maintenance::erasure::request as erasure;
 
 use crate::api_error::ApiError;
-use crate::audit::{Audited, ChangeCall, first_values};
+use crate::audit::{Audited, ChangeCall, first_values, new_value};
 use crate::auth::allow_new_name;
-use crate::bound::topics;
+use crate::bound::{quotas, topics};
 use crate::parameters::Name;
 use crate::route::Route;
 
@@ -20,7 +20,9 @@ pub(super) fn routes() -> Vec<Route> {
             let topic = request.topic.clone();
             topics::require_creation(&call.caller, &topic)?;
             let audit = call.audit(Object::Topic(topic.clone()));
-            let created = audit.record(call.topic_changes.create_topic(request, &call.caller)).await;
+            let expected = request.partitions.unwrap_or(1).unsigned_abs().into();
+            let change = call.topic_changes.create_topic(request, &call.caller);
+            let created = audit.record(quotas::mutation(&call, expected, change, |it| it.partitions)).await;
             created.map_err(|error| topics::without_collision(&call, &topic, error))
         }),
         Route::change(&ALTER_TOPIC, async |call, Name(topic), request| {
@@ -28,14 +30,18 @@ pub(super) fn routes() -> Vec<Route> {
             let partitions = request.partitions.map(|_| "partitions".to_owned());
             let set = request.config.keys().cloned().chain(partitions).collect();
             let audit = call.audit(Object::Topic(topic.clone())).sets(set);
+            let total = request.partitions.and_then(|total| u64::try_from(total).ok()).unwrap_or(0);
+            let added = total.saturating_sub(partition_count(&call, &topic));
             let change = call.topic_changes.alter_topic(topic, request, &call.caller, &call.consequences);
-            audit.record(change).await
+            audit.record(quotas::mutation(&call, added, change, |_| added)).await
         }),
         Route::change(&DELETE_TOPIC, async |call, Name(topic), request| {
             topics::require_deletion(&call.caller, &topic)?;
             let audit = call.audit(Object::Topic(topic.clone()));
             // The number of deleted records is recorded too. It is not in the metadata.
+            let expected = partition_count(&call, &topic);
             let change = call.topic_changes.delete_topic(topic, request, &call.caller);
+            let change = quotas::mutation(&call, expected, change, |it| it.partitions);
             audit.record_values(change, |it| it.changes.clone()).await
         }),
         Route::read(&DELETED_TOPICS, async |call, ()| {
@@ -67,13 +73,24 @@ async fn undelete(
     request: UndeleteTopicRequest,
 ) -> Result<Audited<TopicAnswer>, ApiError> {
     topics::require_undeletion(&call, &topic, &request)?;
-    let audit = call.audit(Object::Topic(topic.clone()));
+    let name = request.new_name.clone().filter(|_| !request.records).unwrap_or_else(|| topic.clone());
+    // The entry belongs to the topic that comes into being. Its owner may not see the earlier name.
+    let mut audit = call.audit(Object::Topic(name.clone()));
+    if name != topic {
+        audit = audit.with_value(new_value("undeleted from", topic.clone()));
+    }
     if let Err(denial) = allow_new_name(&call, Some(&topic), request.new_name.as_ref()) {
         return Err(audit.fail(denial));
     }
-    let name = request.new_name.clone().unwrap_or_else(|| topic.clone());
-    let undeleted = audit.record(call.topic_changes.undelete_topic(topic, request, &call.caller)).await;
+    let creates = u64::from(!request.records);
+    let change = call.topic_changes.undelete_topic(topic, request, &call.caller);
+    let undeleted =
+        audit.record(quotas::mutation(&call, creates, change, |it| creates * it.partitions)).await;
     undeleted.map_err(|error| topics::without_collision(&call, &name, error))
+}
+
+fn partition_count(call: &ChangeCall, topic: &str) -> u64 {
+    call.context.metadata.image().topic(topic).map_or(0, |it| it.partitions.len() as u64)
 }
 
 /// The number of deleted records, and the log start offsets that moved.

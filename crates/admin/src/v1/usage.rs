@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::{KEY_USAGE, TOPIC_USAGE, USER_USAGE, UsageList};
 use chronik_history::usage::UsageKind;
+use chronik_node::base::denial;
 
 use super::observe::query::Query;
 use crate::api_error::ApiError;
@@ -19,9 +20,14 @@ pub(super) fn routes() -> Vec<Route> {
 
 async fn report(call: Call, kind: UsageKind) -> Result<UsageList, ApiError> {
     let name = Query::declared(&call)?.get("name").map(str::to_owned);
-    // Bound callers reach only the route for topics.
-    require_visible(&call.caller, name.as_deref())?;
+    match (kind, &call.caller.view) {
+        (UsageKind::Topic, _) => require_visible(&call.caller, name.as_deref())?,
+        (_, Some(view)) if name.as_deref() != Some(view.user()) => {
+            return Err(denial::unbound_only(view).into());
+        }
+        _ => {}
+    }
     let mut list = call.usage.clone().report(kind, name).await?;
-    list.objects.retain(|topic, _| call.caller.sees_topic(topic));
+    list.objects.retain(|name, _| kind != UsageKind::Topic || call.caller.sees_topic(name));
     Ok(list)
 }

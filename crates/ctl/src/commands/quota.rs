@@ -13,6 +13,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::input::quota_limit;
+use crate::support::own_access;
 use crate::support::pattern::MatchArgs;
 use crate::support::preview::validated;
 use crate::support::table::{Column, number, render, text, word};
@@ -143,7 +144,14 @@ impl QuotaCommand {
 impl ListArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let client = call.client()?;
-        let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?;
+        let mut quotas = match client.fetch(&LIST_QUOTAS, [], &[]).await {
+            Ok(all) => all,
+            Err(denial) => {
+                let own = own_access::instead(&client, denial, None).await?;
+                own_access::note(call, &own, "quotas");
+                Quotas { quotas: own.quotas }
+            }
+        };
         let matches = |name: &Option<String>| self.matching.matches(name.as_deref().unwrap_or_default());
         quotas.quotas.retain(|quota| quota.entity.values().any(matches));
         if let Some(key) = self.sort.map(word) {

@@ -7,9 +7,10 @@ use std::time::Duration;
 use chronik_admin_types::ErrorCode::UnknownUser;
 use chronik_admin_types::v1::{
     CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_USERS,
-    NewPassword, SET_PASSWORD, SetPasswordRequest, USER_USAGE, UserView,
+    NewPassword, SET_PASSWORD, SetPasswordRequest, USER_DELETION, USER_USAGE, UserDeletion, UserView,
 };
 use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
@@ -20,11 +21,12 @@ use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants;
 use crate::support::input::password_file;
 use crate::support::pattern::MatchArgs;
-use crate::support::preview::validated;
+use crate::support::preview::{validated, validated_with};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::time;
 use crate::support::usage::{ANY_USE, LastUses, OLD_PASSWORD};
-use crate::support::user_rules::UserRules;
+use crate::support::user_rules::{UserRules, render_effects};
+use crate::support::{own_access, undo};
 
 /// The subcommands for users.
 #[derive(Debug, Clone, Subcommand)]
@@ -37,7 +39,7 @@ pub enum UserCommand {
     Create(CreateArgs),
     /// Change the password of a user; connections with the old one end, unless --keep-old keeps it
     Password(PasswordArgs),
-    /// Delete a user and end its connections; its ACLs and quotas stay
+    /// Delete a user, its bound keys and its allowing ACLs, and end its connections
     Delete(DeleteArgs),
 }
 
@@ -165,7 +167,12 @@ impl ListArgs {
 impl DescribeArgs {
     async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, name) = (call.client()?, &self.name);
-        let users = client.fetch(&LIST_USERS, [], &[]).await?.users;
+        let users = match client.fetch(&LIST_USERS, [], &[]).await {
+            Ok(all) => all.users,
+            Err(denial) => Vec::from_iter(
+                own_access::instead(&client, denial, Some(&format!("User:{name}"))).await?.user,
+            ),
+        };
         call.warn_if_stale(&client);
         let Some(user) = users.iter().find(|user| user.name == *name) else {
             let text = format!("there is no user {}; see {}", visible(name), call.command("user list"));
@@ -210,6 +217,7 @@ impl CreateArgs {
         }
         let new = client.send(&CREATE_USER, [], &request).await?;
         warn_of_spaces(call, request.password.as_deref());
+        warn_of_keys(call, &client, &new.name).await;
         shown(call, &new, "is created")
     }
 }
@@ -251,6 +259,26 @@ impl PasswordArgs {
     }
 }
 
+/// Keys outlive a user whose credentials a Kafka client has deleted.
+async fn warn_of_keys(call: &Call<'_>, client: &AdminClient, user: &str) {
+    let Ok(effects) = effects_of_deletion(client, user).await else { return };
+    for key in effects.revoked_keys {
+        let revoke = call.command(&CommandLine::new("key revoke").operand(&key.id).to_string());
+        let name = visible(&key.name);
+        call.note(&format!(
+            "Warning: the key {name} is already bound to this user. If it is an earlier owner's: {revoke}"
+        ));
+    }
+}
+
+async fn effects_of_deletion(client: &AdminClient, user: &str) -> Result<UserDeletion, AdminError> {
+    match client.fetch_current(&USER_DELETION, [user], &[]).await {
+        // A node of version 2.6 lacks the route, and deletes only the credentials.
+        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
+        response => response,
+    }
+}
+
 fn warn_of_spaces(call: &Call<'_>, password: Option<&str>) {
     if password.is_some_and(|password| password.trim() != password) {
         call.note("Warning: the password begins or ends with white space, which clients must send too.");
@@ -272,6 +300,8 @@ fn shown(call: &Call<'_>, new: &NewPassword, done: &str) -> Result<Report, Comma
 #[derive(Serialize)]
 struct Deleted<'a> {
     name: &'a str,
+    #[serde(flatten)]
+    effects: &'a UserDeletion,
     /// `None` if the rules could not be listed.
     remaining: Option<&'a UserRules>,
 }
@@ -282,9 +312,16 @@ impl DeleteArgs {
         let effect = format!("delete user {name}");
         let remaining = |rules: Option<&UserRules>, width| match rules {
             Some(rules) => rules.render(name, call, width),
-            None => "\nIts ACLs and quotas stay, but the node did not list them.\n".to_owned(),
+            None => "\nIts denials and quotas stay, but the node did not list them.\n".to_owned(),
         };
-        let preview = async || remaining(UserRules::fetch(&client, name).await.ok().as_ref(), width());
+        let preview = async || {
+            let effects = effects_of_deletion(&client, name).await?;
+            let rules = UserRules::fetch(&client, name, &effects).await.ok();
+            Ok::<_, AdminError>((
+                render_effects(&effects, width()) + &remaining(rules.as_ref(), width()),
+                effects,
+            ))
+        };
         let affected = dependants::find(
             &client,
             &DependantsRequest { delete_users: vec![name.clone()], ..DependantsRequest::default() },
@@ -293,32 +330,35 @@ impl DeleteArgs {
         let request = DeleteUserRequest { dry_run: self.change.dry_run, reason: self.change.reason.clone() };
         if self.change.dry_run {
             client.dry_run(&DELETE_USER, [name], &request).await?;
-            let mut report = validated(call, &effect, Some(&affected))?;
+            let (text, effects) = preview().await?;
+            let mut report = validated_with(call, &effect, Some(&affected), &effects)?;
             if call.common.output.is_for_people() {
                 report.text += &dependants::render_verdict(&affected, width());
-                report.text += &preview().await;
+                report.text += &text;
             }
             return Ok(report);
         }
         if call.decides(&self.change)
-            && let text = preview().await
+            && let (text, _) = preview().await?
             && !text.is_empty()
         {
             call.note(text.trim_start());
         }
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
-        client.send(&DELETE_USER, [name], &request).await?;
+        let effects = client.send(&DELETE_USER, [name], &request).await?.effects;
         dependants::warn(call, &self.change, &affected);
-        let rules = UserRules::fetch(&client, name).await.ok();
+        let rules = UserRules::fetch(&client, name, &UserDeletion::default()).await.ok();
         let text = |width| {
             format!(
-                "User {} is deleted, and its connections end.\n{}",
+                "User {} is deleted, and its connections end.\n{}{}",
                 visible(name),
+                render_effects(&effects, width),
                 remaining(rules.as_ref(), width)
             )
         };
-        let deleted = Deleted { name, remaining: rules.as_ref() };
-        call.report("UserDeleted", &deleted, text, || vec![name.clone()])
+        let deleted = Deleted { name, effects: &effects, remaining: rules.as_ref() };
+        let report = call.report("UserDeleted", &deleted, text, || vec![name.clone()])?;
+        Ok(undo::with_hint_for("To restore only its ACL entries:", report, call, &client))
     }
 }
 

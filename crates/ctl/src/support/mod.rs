@@ -15,6 +15,7 @@ pub(crate) mod enforcement;
 pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;
+pub(crate) mod own_access;
 pub(crate) mod pattern;
 pub(crate) mod period;
 pub(crate) mod preview;

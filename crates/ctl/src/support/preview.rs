@@ -89,9 +89,11 @@ pub(crate) fn later_losses(hazards: &Hazards) -> String {
 
 /// The result of a dry run that has no plan.
 #[derive(Serialize)]
-struct Validated<'a> {
+struct Validated<'a, T> {
     change: &'a str,
     dry_run: bool,
+    #[serde(flatten)]
+    details: &'a T,
 }
 
 /// Reports a dry run that has passed, and has no plan to show. JSON and YAML get the dependants.
@@ -100,7 +102,17 @@ pub(crate) fn validated(
     what: &str,
     dependants: Option<&DependantList>,
 ) -> Result<Report, CommandError> {
+    validated_with(call, what, dependants, &())
+}
+
+/// Like [`validated`], with further fields for JSON and YAML.
+pub(crate) fn validated_with(
+    call: &Call<'_>,
+    what: &str,
+    dependants: Option<&DependantList>,
+    details: &impl Serialize,
+) -> Result<Report, CommandError> {
     let table = |_| wrapped(&format!("This would {what}."), width()) + DRY_RUN;
-    let body = WithDependants { result: &Validated { change: what, dry_run: true }, dependants };
+    let body = WithDependants { result: &Validated { change: what, dry_run: true, details }, dependants };
     call.report("DryRun", &body, table, Vec::new)
 }

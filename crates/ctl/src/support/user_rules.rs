@@ -1,12 +1,43 @@
-//! The ACLs and quotas that name a user, and outlive it.
+//! The keys and ACL entries that end with a user, and the rules that outlive it.
 
-use chronik_admin_types::v1::{AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, quota_entity_text};
+use chronik_acl::Permission;
+use chronik_admin_types::v1::{AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, UserDeletion, quota_entity_text};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line, paragraph};
 use serde::Serialize;
 
 use super::call::Call;
+
+/// The most keys or entries that are shown in one list.
+const MAX_SHOWN: usize = 20;
+
+/// Names the effects of a deletion. Empty if there are none.
+pub(crate) fn render_effects(effects: &UserDeletion, width: Option<u16>) -> String {
+    let entries = |all: &[AclEntry]| all.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let keys = effects.revoked_keys.iter().map(|key| format!("{} ({})", key.id, key.name)).collect();
+    let mut out = String::new();
+    for (heading, lines) in [
+        ("These keys are revoked with it, for good:", keys),
+        ("These ACL entries are deleted with it; undo can restore them:", entries(&effects.deleted_acls)),
+        ("These denials keep its resources from becoming open to all:", entries(&effects.created_acls)),
+    ] {
+        if !lines.is_empty() {
+            paragraph(&mut out, format_args!("{heading}"));
+        }
+        let others = (lines.len() > MAX_SHOWN).then(|| format!("and {} more", lines.len() - MAX_SHOWN));
+        for text in lines.into_iter().take(MAX_SHOWN).chain(others) {
+            hanging(&mut out, "  ", &text, width);
+        }
+    }
+    if effects.has_grant {
+        let warning = "A rule under [[oidc.grants]] still lets people act as this user, and as any later one of its \
+                       name. Remove it from the nodes' files.";
+        out.push('\n');
+        hanging(&mut out, "", warning, width);
+    }
+    out
+}
 
 /// The rules that name one user.
 #[derive(Serialize)]
@@ -19,9 +50,17 @@ pub(crate) struct UserRules {
 }
 
 impl UserRules {
-    pub(crate) async fn fetch(client: &AdminClient, user: &str) -> Result<Self, AdminError> {
+    /// Returns the rules as they are after these effects.
+    pub(crate) async fn fetch(
+        client: &AdminClient,
+        user: &str,
+        effects: &UserDeletion,
+    ) -> Result<Self, AdminError> {
         let principal = format!("User:{user}");
-        let listed = client.fetch(&LIST_ACLS, [], &[("principal", principal.clone())]).await?;
+        let mut listed = client.fetch(&LIST_ACLS, [], &[("principal", principal.clone())]).await?;
+        let received = listed.acls.len();
+        listed.acls.retain(|entry| effects.deleted_acls.is_empty() || entry.permission == Permission::Deny);
+        listed.count = listed.count.saturating_sub((received - listed.acls.len()) as u64);
         let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
         quotas.retain(|quota| quota.entity.get("user").and_then(Option::as_deref) == Some(user));
         Ok(Self {
@@ -38,7 +77,8 @@ impl UserRules {
         let unlisted = self.acl_count.saturating_sub(self.acls.len() as u64);
         rules.extend((unlisted > 0).then(|| format!("and {unlisted} more ACLs")));
         let mut commands = Vec::new();
-        if !self.acls.is_empty() {
+        // Deleting the last entry of a resource can open it, so no command is suggested for denials.
+        if self.acls.iter().any(|entry| entry.permission == Permission::Allow) {
             commands.push(CommandLine::new("acl delete").option("--principal", format!("User:{user}")));
         }
         for QuotaView { entity, limits } in &self.quotas {

@@ -17,7 +17,8 @@ pub(crate) fn count(node: &impl Backend, stats: &ConnectionStats, closed: &Close
             let exists =
                 |user: &&str| ScramMechanism::ALL.iter().any(|it| node.credential(user, *it).is_some());
             resource = failed.user.as_deref().filter(exists).unwrap_or_default();
-            message = Some(failed.why.clone());
+            // The entry's addresses are those of all clients with this id, so a team does not see them.
+            message = Some(format!("{} (from {})", failed.why, stats.peer().ip().to_canonical()));
             ResponseError::SaslAuthenticationFailed
         }
         Closed::Nameless(_) | Closed::Unreadable | Closed::Overstayed | Closed::Revoked => {

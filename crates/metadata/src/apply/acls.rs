@@ -29,21 +29,20 @@ impl MetadataImage {
             );
             return Err(MetadataError::LimitReached { reason });
         }
-        let acls = Arc::make_mut(&mut self.acls);
         for binding in new {
+            self.record_acl_change(&binding);
             self.acl_log.record(binding.clone());
-            acls.insert_mut(binding);
+            Arc::make_mut(&mut self.acls).insert_mut(binding);
         }
         Ok(Outcome::AclsCreated)
     }
 
     pub(super) fn delete_acls(&mut self, bindings: &[Binding]) -> Outcome {
-        if bindings.iter().any(|binding| self.acls.contains(binding)) {
-            let acls = Arc::make_mut(&mut self.acls);
-            for binding in bindings {
-                if acls.remove_mut(binding) {
-                    self.acl_log.record(binding.clone());
-                }
+        for binding in bindings {
+            if self.acls.contains(binding) {
+                Arc::make_mut(&mut self.acls).remove_mut(binding);
+                self.acl_log.record(binding.clone());
+                self.record_acl_change(binding);
             }
         }
         Outcome::AclsDeleted

@@ -8,7 +8,6 @@ use uuid::Uuid;
 use super::Applied;
 use crate::broker::{BrokerId, FIRST_INCARNATION};
 use crate::command::{Assignment, Outcome};
-use crate::deleted::DeletedTopic;
 use crate::error::MetadataError;
 use crate::image::{MetadataImage, Topic};
 use crate::level::{PLACEMENT_LEVEL, SUCCESSOR_LEVEL};
@@ -85,7 +84,7 @@ impl MetadataImage {
         }
         let topic = self.remove_topic(&id).ok_or(MetadataError::UnknownTopic { id })?;
         let topic = Arc::unwrap_or_clone(topic);
-        self.keep_deleted(DeletedTopic { topic: topic.clone(), at_ms });
+        self.keep_deleted(topic.clone(), at_ms);
         Ok(Outcome::TopicDeleted(topic))
     }
 

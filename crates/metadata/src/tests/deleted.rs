@@ -222,3 +222,29 @@ fn below_the_level_of_erasure_the_snapshot_has_no_tombstones() {
     assert!(!snapshot.contains("tombstones"));
     assert_eq!(serde_json::from_str::<MetadataImage>(&snapshot).unwrap(), image);
 }
+
+#[test]
+fn only_a_right_that_has_lasted_since_the_deletion_counts_also_after_a_snapshot() {
+    use chronik_acl::{Authorizer, Operation, ResourceType, Settings, Who};
+    let bindings = || vec![super::acls::binding("a")];
+    let (grant, revoke) =
+        (Command::CreateAcls { bindings: bindings() }, Command::DeleteAcls { bindings: bindings() });
+    let (delete, other) = (set_aside(1, 5), set_aside(2, 5));
+    for (commands, has_lasted) in [
+        (vec![&grant, &delete, &other], true),
+        (vec![&other, &grant, &delete], true),
+        (vec![&delete, &grant, &other], false),
+        (vec![&grant, &delete, &revoke, &grant], false),
+    ] {
+        let mut image = with_topic();
+        image.apply(create("b", 2, 1, 3)).unwrap();
+        for command in &commands {
+            image.apply((*command).clone()).unwrap();
+        }
+        let image: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+        let current = Authorizer::new(Settings::default(), image.acls().iter());
+        let acls = image.acls_since_deletion(image.deleted_topic("a").unwrap(), &current);
+        let who = Who { principal: "User:alice", host: "h" };
+        assert_eq!(acls.may(&who, Operation::Read, ResourceType::Topic, "a"), has_lasted, "{commands:?}");
+    }
+}

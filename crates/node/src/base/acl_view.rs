@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 use chronik_acl::{Authorizer, CLUSTER_NAME, Operation, ResourceType, Who, host_text};
 use chronik_admin_types::v1::partition_named;
+use chronik_metadata::{DeletedTopic, MetadataImage};
 
 use super::denial;
 use super::errors::ServiceError;
@@ -14,9 +15,10 @@ use super::errors::ServiceError;
 pub struct AclView {
     authorizer: Arc<Authorizer>,
     principal: Arc<str>,
-    /// The id of the API key that the caller has presented.
     /// The id of the caller's key.
     pub key_id: Arc<str>,
+    /// The ids of all keys that are bound to the principal.
+    team_keys: Arc<[String]>,
     address: IpAddr,
     /// The address in the form that ACLs have.
     host: Arc<str>,
@@ -36,7 +38,26 @@ impl AclView {
     /// Creates the view of a key that is bound to `principal` and used from `address`.
     pub fn new(authorizer: Arc<Authorizer>, principal: &str, key_id: &str, address: IpAddr) -> Self {
         let host = host_text(address).into();
-        Self { authorizer, principal: principal.into(), key_id: key_id.into(), address, host }
+        Self {
+            authorizer,
+            principal: principal.into(),
+            key_id: key_id.into(),
+            team_keys: Arc::default(),
+            address,
+            host,
+        }
+    }
+
+    /// Lets the view recognise the other keys of its principal.
+    #[must_use]
+    pub fn with_team_keys(self, image: &MetadataImage) -> Self {
+        let keys = image.keys().values().filter(|key| key.principal.as_deref() == Some(&*self.principal));
+        Self { team_keys: keys.map(|key| key.id.clone()).collect(), ..self }
+    }
+
+    /// Whether this is the caller's key, or another one of its principal.
+    pub fn is_own_key(&self, id: &str) -> bool {
+        id == &*self.key_id || self.team_keys.iter().any(|other| other == id)
     }
 
     /// Takes over the node's current ACLs, and returns whether they have changed.
@@ -76,6 +97,15 @@ impl AclView {
         self.may(operation, ResourceType::Cluster, CLUSTER_NAME)
     }
 
+    /// Whether the principal may do anything on the cluster that needs the role `admin` or an unbound key, from any host.
+    pub fn administers_cluster(&self) -> bool {
+        [Operation::Alter, Operation::AlterConfigs, Operation::Describe].into_iter().any(|operation| {
+            let (who, kind) = (self.who(), ResourceType::Cluster);
+            self.may_on_cluster(operation)
+                || self.authorizer.allowed_host(&who, operation, kind, CLUSTER_NAME).is_some()
+        })
+    }
+
     /// Whether the caller may describe the topic.
     pub fn sees_topic(&self, name: &str) -> bool {
         self.may(Operation::Describe, ResourceType::Topic, name)
@@ -96,6 +126,11 @@ impl AclView {
         self.may(Operation::Describe, ResourceType::TransactionalId, id)
     }
 
+    /// The name of the caller's user.
+    pub fn user(&self) -> &str {
+        self.principal.strip_prefix("User:").unwrap_or(&self.principal)
+    }
+
     /// Whether a Kafka client with this principal is one of the caller's own.
     pub fn is_own_client(&self, principal: Option<&str>) -> bool {
         principal == Some(&*self.principal)
@@ -105,7 +140,9 @@ impl AclView {
     /// is the `Cluster`, which is always hidden.
     pub fn sees(&self, kind: ResourceType, name: &str) -> bool {
         match kind {
-            ResourceType::User => name == &*self.principal || name.strip_prefix("Key:") == Some(&self.key_id),
+            ResourceType::User => {
+                name == &*self.principal || name.strip_prefix("Key:").is_some_and(|id| self.is_own_key(id))
+            }
             ResourceType::Cluster => false,
             _ => self.may(Operation::Describe, kind, name),
         }
@@ -123,6 +160,20 @@ impl AclView {
         } else {
             Err(denial::by_acls(self, operation, kind, name))
         }
+    }
+
+    /// Rejects a caller that could not have deleted the topic, because it got that right only afterwards.
+    pub fn require_earlier_owner(
+        &self,
+        image: &MetadataImage,
+        deleted: &DeletedTopic,
+    ) -> Result<(), ServiceError> {
+        let (acls, name) = (image.acls_since_deletion(deleted, &self.authorizer), &deleted.topic.name);
+        let may_delete = |kind, name| acls.may(&self.who(), Operation::Delete, kind, name);
+        if may_delete(ResourceType::Topic, name) || may_delete(ResourceType::Cluster, CLUSTER_NAME) {
+            return Ok(());
+        }
+        Err(denial::later_owner(self, name))
     }
 
     /// Rejects an operation on the cluster that the ACLs do not allow.

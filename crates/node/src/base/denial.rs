@@ -35,6 +35,14 @@ pub fn hidden_topic(view: &AclView) -> ServiceError {
     forbidden(AclDenied, detail, "ask an administrator to make the change".into())
 }
 
+pub(super) fn later_owner(view: &AclView, topic: &str) -> ServiceError {
+    let detail = format!(
+        "{} has not had the right to delete topic {topic} since that was deleted, so the records may be another owner's",
+        view.who().principal
+    );
+    forbidden(AclDenied, detail, "ask an administrator to undelete it".into())
+}
+
 pub(super) fn by_acls(view: &AclView, operation: Operation, kind: ResourceType, name: &str) -> ServiceError {
     let (detail, hint) = explain(view, operation, kind, name);
     forbidden(AclDenied, detail, hint)

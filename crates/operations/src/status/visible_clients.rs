@@ -7,17 +7,17 @@ use chronik_node::base::acl_view::AclView;
 use chronik_status::consumers::Assessment;
 use chronik_vitals::Report;
 
-/// Keeps the clients of the caller's principal, and those whose only errors are failed logins as its user.
+/// Keeps the clients of the caller's principal, and the failed logins as its user.
 pub(super) fn own_clients(view: &AclView, report: &mut Report) {
-    let user = view.who().principal.strip_prefix("User:");
     report.clients.retain_mut(|client| {
         if client.key.principal.is_some() {
             return view.is_own_client(client.key.principal.as_deref());
         }
         // Until they have logged in, all clients with the same id share one entry.
-        client.activity.hosts.clear();
-        let errors = client.activity.errors.entries();
-        !errors.is_empty() && errors.iter().all(|error| Some(&*error.resource) == user)
+        let mut errors = std::mem::take(&mut client.activity).errors;
+        errors.retain(|error| error.api.is_none() && error.resource == view.user());
+        client.activity.count_errors(&errors);
+        !client.activity.errors.entries().is_empty()
     });
 }
 

@@ -86,7 +86,7 @@ fn explain(error: &ErrorCount, client: &Client, evidence: &Evidence<'_>) -> Opti
 
 /// The code, remedy and command for an error that always has the same cause.
 fn known_remedy<'a>(
-    error: &ErrorCount,
+    error: &'a ErrorCount,
     topic: Option<&'a str>,
     group: Option<&'a str>,
 ) -> Option<(&'static str, String, Option<Suggestion<'a>>)> {
@@ -97,7 +97,7 @@ fn known_remedy<'a>(
         Error::SaslAuthenticationFailed => (
             "login_failed",
             format!("Give the client the {SECURITY_PROTOCOL} and {SASL_MECHANISM} of the listener, and a current user name and password, token or certificate."),
-            Some(Suggestion::ListUsers),
+            Some(if error.resource.is_empty() { Suggestion::ListUsers } else { Suggestion::DescribeUser(&error.resource) }),
         ),
         Error::NetworkException if is_closed => (
             "tls_failed",

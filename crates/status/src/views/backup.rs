@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use chronik_admin_types::units::duration;
 use chronik_admin_types::v1::{
     Affected, BackupStatus, FindingCode, Following, NodeBackup, RestoreProgress, Severity, StoppedRestore,
+    partition_named,
 };
 
 use super::health::Findings;
@@ -132,24 +133,27 @@ pub(super) fn about_the_archive(findings: &mut Findings, snapshot: &ClusterSnaps
         |n| format!("{n} behind with archiving: retention is paused there until the archive catches up"),
         "backup status",
     );
-    let partitions = snapshot.image.topics().flat_map(|topic| {
+    let partitions = snapshot.image.topics().filter(|topic| findings.sees(&topic.name)).flat_map(|topic| {
         let waits = |from: &Restoring| !from.follows || snapshot.image.following().is_none();
         let restoring = (0..)
             .zip(&topic.partitions)
             .filter(move |(_, partition)| partition.restoring.as_ref().is_some_and(&waits));
         restoring.map(|(index, _)| Affected::partition(&topic.name, index))
     });
+    let partitions = partitions.collect();
     findings.add(
         FindingCode::Restoring,
-        partitions.collect(),
+        partitions,
         |n| format!("{n} being restored from the archive: clients wait until the restore completes"),
         "backup status",
     );
     // The later gaps of a standby may be late objects. They count once its lag has grown.
-    let stopped = gaps(snapshot).filter(|(_, _, from, gap)| gap.end < from.end);
+    let stopped =
+        gaps(snapshot).filter(|(topic, _, from, gap)| gap.end < from.end && findings.sees(&topic.name));
+    let stopped = stopped.map(|(topic, index, ..)| Affected::partition(&topic.name, index)).collect();
     findings.add(
         FindingCode::RestoreStopped,
-        stopped.map(|(topic, index, ..)| Affected::partition(&topic.name, index)).collect(),
+        stopped,
         |n| format!("the restore of {n} has stopped at a gap in the archive: repair it, or repeat the restore with --accept-loss"),
         "backup status",
     );
@@ -165,10 +169,14 @@ fn about_the_standby(findings: &mut Findings, snapshot: &ClusterSnapshot) {
             && (archive.has_exposure
                 || archive.followed_ms.is_none_or(|ms| snapshot.taken_at_ms - ms > LATE_MS))
     });
+    let is_restricted = findings.is_restricted();
     findings.add(
         (FindingCode::Standby, if stopped.is_some() { Severity::Warning } else { Severity::Info }),
         vec![Affected::other(format!("cluster {cluster}"))],
         |other| match stopped {
+            Some(_) if is_restricted => {
+                format!("this standby of {other} has a problem: ask an administrator")
+            }
             Some(archive) => format!("this standby of {other} has a problem: {}", archive.follow_trouble),
             None => format!("this is the standby of {other}: writes are rejected until it is promoted"),
         },
@@ -237,9 +245,11 @@ pub fn incomplete_archives(snapshot: &ClusterSnapshot) -> Vec<String> {
 fn about_losses(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let archives =
         || snapshot.reports.iter().filter_map(|(id, known)| Some((*id, known.node.archive.as_ref()?)));
+    let mut incomplete = incomplete_archives(snapshot);
+    incomplete.retain(|name| partition_named(name).is_some_and(|(topic, _)| findings.sees(topic)));
     findings.add(
         FindingCode::ArchiveIncomplete,
-        incomplete_archives(snapshot).into_iter().map(Affected::other).collect(),
+        incomplete.into_iter().map(Affected::other).collect(),
         |n| format!("records of {n} are missing from the object store, which had the only copy: consumers stop at the gap"),
         "backup verify",
     );

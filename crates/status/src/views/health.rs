@@ -1,6 +1,7 @@
 //! The health of the cluster: each finding says what is wrong, where, and what to do next.
 
 use std::borrow::Borrow;
+use std::collections::HashSet;
 
 use chronik_admin_types::v1::{
     Affected, Finding, FindingCode, HealthReport, NodeView, Object, PartitionState, PartitionView, Severity,
@@ -134,10 +135,24 @@ impl From<(FindingCode, Severity)> for Grade {
     }
 }
 
+/// The findings so far, and the only topics that they may name if they are for a bound caller.
 #[derive(Default)]
-pub(super) struct Findings(pub(super) Vec<Finding>);
+pub(super) struct Findings(pub(super) Vec<Finding>, Option<HashSet<String>>);
 
 impl Findings {
+    pub(super) fn restricted_to(topics: HashSet<String>) -> Self {
+        Self(Vec::new(), Some(topics))
+    }
+
+    pub(super) fn is_restricted(&self) -> bool {
+        self.1.is_some()
+    }
+
+    /// Whether a finding may name the topic.
+    pub(super) fn sees(&self, topic: &str) -> bool {
+        self.1.as_ref().is_none_or(|topics| topics.contains(topic))
+    }
+
     /// Adds a finding, unless `objects` is empty. `message` gets the affected objects in words, such as `node 3` or
     /// `3 partitions`. `grade` is a code, or a code and a severity other than its usual one.
     pub(super) fn add(

@@ -8,7 +8,11 @@ use crate::ClusterSnapshot;
 
 pub(super) fn about_leader_racks(findings: &mut Findings, snapshot: &ClusterSnapshot) {
     let (mut misplaced, mut has_empty_racks) = (Vec::new(), false);
-    for topic in snapshot.image.topics().filter(|topic| !leader_racks(&topic.config).is_empty()) {
+    for topic in snapshot
+        .image
+        .topics()
+        .filter(|topic| !leader_racks(&topic.config).is_empty() && findings.sees(&topic.name))
+    {
         let candidates = snapshot.image.leader_candidates(&topic.config);
         has_empty_racks |= candidates.is_empty();
         for (index, partition) in (0..).zip(&topic.partitions) {

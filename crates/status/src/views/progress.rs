@@ -60,10 +60,12 @@ pub(super) fn about_progress(findings: &mut Findings, snapshot: &ClusterSnapshot
         "running, but cut off from other nodes on the raft port: check the firewall and the network",
     );
     if snapshot.conditions.values().any(Condition::obstructs_replication) {
-        let blocked = each(snapshot).filter(|(_, _, partition)| is_blocked(snapshot, partition));
+        let blocked = each(snapshot)
+            .filter(|(topic, _, partition)| findings.sees(&topic.name) && is_blocked(snapshot, partition));
+        let blocked = blocked.map(|(topic, index, _)| Affected::partition(&topic.name, index)).collect();
         findings.add_listed(
             FindingCode::BlockedPartitions,
-            blocked.map(|(topic, index, _)| Affected::partition(&topic.name, index)).collect(),
+            blocked,
             |n| format!("{n} unable to commit: too many replicas are stalled or cut off from the leader"),
             "node list",
         );

@@ -12,7 +12,7 @@ pub(super) fn about_read_replicas(findings: &mut Findings, snapshot: &ClusterSna
         led.is_some_and(|led| partition.read_replicas.iter().any(|r| !led.read_isr.contains(&r.broker)))
     };
     let (mut behind, mut unplaced) = (Vec::new(), Vec::new());
-    for topic in snapshot.image.topics() {
+    for topic in snapshot.image.topics().filter(|topic| findings.sees(&topic.name)) {
         let racks = read_racks(&topic.config);
         let has_empty_rack = racks.iter().any(|rack| snapshot.image.brokers_in(rack).next().is_none());
         for (index, partition) in (0..).zip(&topic.partitions).filter(|_| !racks.is_empty()) {

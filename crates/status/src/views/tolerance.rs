@@ -134,7 +134,7 @@ pub(super) fn about_tolerance(findings: &mut Findings, snapshot: &ClusterSnapsho
     }
     about_racks(findings, snapshot);
     // A partition that is being recovered gets its other replicas without the operator.
-    let all = super::each(snapshot).filter(|(.., p)| !p.is_recovering());
+    let all = super::each(snapshot).filter(|(topic, _, p)| !p.is_recovering() && findings.sees(&topic.name));
     let fragile: Vec<_> =
         all.filter(|(topic, _, p)| required_replicas(snapshot, topic, p) == p.replicas.len()).collect();
     let next = fragile.first().and_then(|(topic, _, p)| redundancy_remedy(snapshot, topic, p));

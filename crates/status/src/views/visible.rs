@@ -10,18 +10,43 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
 use chronik_admin_types::v1::{
-    Finding, FindingVisibility, HealthReport, PartitionState, PartitionView, Severity, partition_named,
+    Finding, FindingCode, FindingVisibility, HealthReport, PartitionState, PartitionView, Severity,
+    partition_named,
 };
 use chronik_metadata::GroupId;
 
+use super::backup::about_the_archive;
 use super::differences::about_differences;
 use super::groups::about_groups;
 use super::health::{Findings, about_losses, about_partitions};
-use super::transactions::about_transactions;
+use super::leader_racks::about_leader_racks;
+use super::progress::about_progress;
+use super::read_replicas::about_read_replicas;
+use super::tolerance::about_tolerance;
+use super::transactions::{about_transactions, about_visible_checks};
 use crate::{ClusterSnapshot, MergedReport, NodeReport, ShareGroupReport};
 
 /// Tests whether the caller may see a name.
 type Sees<'a> = &'a dyn Fn(&str) -> bool;
+
+type Make = fn(&mut Findings, &ClusterSnapshot);
+
+/// The findings that omit hidden topics themselves. Each function runs only if the whole report has one of its codes.
+const FROM_WHOLE_SNAPSHOT: [(&[FindingCode], Make); 5] = [
+    (&[FindingCode::NoFaultTolerance], about_tolerance),
+    (&[FindingCode::BlockedPartitions], about_progress),
+    (&[FindingCode::ReadReplicasBehind, FindingCode::ReadRackEmpty], about_read_replicas),
+    (&[FindingCode::LeaderRacksUnmet], about_leader_racks),
+    (
+        &[
+            FindingCode::ArchiveIncomplete,
+            FindingCode::Restoring,
+            FindingCode::RestoreStopped,
+            FindingCode::Standby,
+        ],
+        about_the_archive,
+    ),
+];
 
 /// Restricts the report that was made from this snapshot and these partitions, which are sorted by topic.
 pub fn visible_health<P: Borrow<PartitionView>>(
@@ -30,10 +55,19 @@ pub fn visible_health<P: Borrow<PartitionView>>(
     partitions: &[P],
     sees_topic: Sees<'_>,
     sees_group: Sees<'_>,
+    sees_transaction: Sees<'_>,
 ) -> HealthReport {
     let has = |visibility| report.findings.iter().any(|finding| finding.code.visibility() == visibility);
     let mut own = Findings::default();
     if has(FindingVisibility::OwnPartitions) || has(FindingVisibility::OwnGroups) {
+        let topics = snapshot.image.topics().filter(|topic| sees_topic(&topic.name));
+        own = Findings::restricted_to(topics.map(|topic| topic.name.clone()).collect());
+        for (codes, make) in FROM_WHOLE_SNAPSHOT {
+            if report.findings.iter().any(|finding| codes.contains(&finding.code)) {
+                make(&mut own, snapshot);
+            }
+        }
+        about_visible_checks(&mut own, snapshot, sees_group, sees_transaction);
         let snapshot = visible_snapshot(snapshot, sees_topic, sees_group);
         if has(FindingVisibility::OwnPartitions) {
             let partitions = affected_partitions(partitions, sees_topic);
@@ -185,7 +219,7 @@ mod tests {
         ];
         let all = views::health(&snapshot, &views::nodes(&snapshot), &partitions, None);
         let is_own = |name: &str| name.starts_with("own");
-        let visible = visible_health(&all, &snapshot, &partitions, &is_own, &is_own);
+        let visible = visible_health(&all, &snapshot, &partitions, &is_own, &is_own, &is_own);
 
         assert!(!format!("{visible:?}").contains("hidden"), "{visible:?}");
         assert_eq!(visible.verdict, Verdict::Critical);
@@ -209,7 +243,7 @@ mod tests {
         change_known(&mut snapshot, NODES[0], |known| known.node.notices = vec![notice]);
         let partitions = views::partitions(&snapshot);
         let all = views::health(&snapshot, &views::nodes(&snapshot), &partitions, None);
-        let visible = visible_health(&all, &snapshot, &partitions, &|_| false, &|_| false);
+        let visible = visible_health(&all, &snapshot, &partitions, &|_| false, &|_| false, &|_| false);
         let waiting = visible.findings.iter().find(|it| it.code == "repair_waiting").unwrap();
         assert_eq!(waiting.message, "rebuilding waits: there is no healthy spare node");
     }

@@ -57,7 +57,7 @@ finding_codes! {
     /// A partition has a leader, but a majority of its replicas is stalled or cut off from it. Writes wait.
     ///
     /// Repair the nodes that the other findings name.
-    BlockedPartitions: Critical, Local, CodeOnly;
+    BlockedPartitions: Critical, Local, OwnPartitions;
     /// A replica is corrupt, has [lost writes](disasters.md#a-node-that-has-lost-writes) or stopped after an
     /// error.
     ///
@@ -83,13 +83,13 @@ finding_codes! {
     ///
     /// `chronikctl backup status` names them. [Repair the archive, or accept the
     /// loss](../data/backup.md#if-the-archive-is-incomplete).
-    RestoreStopped: Critical, NodeReports, CodeOnly;
+    RestoreStopped: Critical, NodeReports, OwnPartitions;
     /// Tiered records are missing from both the object store and the disks; consumers stop at the gap.
     ///
     /// Restore the objects from bucket versions or a copy. For records of the last 30 minutes, try `chronikctl
     /// restore TOPIC --as NAME` at once: a shared object can still have them. Otherwise delete records up to
     /// the gap. `chronikctl backup verify` counts the missing records.
-    ArchiveIncomplete: Critical, NodeReports, CodeOnly;
+    ArchiveIncomplete: Critical, NodeReports, OwnPartitions;
     /// A node's object store is not [the cluster's archive](../data/backup.md#the-identity-of-the-store).
     /// Backup and retention are paused there.
     ///
@@ -190,7 +190,7 @@ finding_codes! {
     /// read from the leader.
     ///
     /// Start its node. If the lag grows, raise `replica_move_rate`.
-    ReadReplicasBehind: Warning, Local, CodeOnly;
+    ReadReplicasBehind: Warning, Local, OwnPartitions;
     /// Backup lag exceeds a minute; retention is paused.
     ///
     /// Check the [object store and its settings](../data/backup.md).
@@ -237,11 +237,11 @@ finding_codes! {
     ///
     /// Run `chronikctl promote` if the primary is lost. If an error has stopped the standby, this is a warning
     /// that names it.
-    Standby: Info, NodeReports, CodeOnly;
+    Standby: Info, NodeReports, OwnPartitions;
     /// Clients wait while partitions are restored.
     ///
     /// Watch `chronikctl backup status`.
-    Restoring: Info, Local, CodeOnly;
+    Restoring: Info, Local, OwnPartitions;
     /// An initial voter of the metadata has never registered. Only info while it runs.
     ///
     /// Start it, or remove it with `chronikctl remove-node`.
@@ -418,31 +418,31 @@ finding_codes! {
     ///
     /// Keep transactional applications stopped. If it persists, recover or delete the partitions without a
     /// leader.
-    TransactionsUnchecked: Warning, Local, CodeOnly;
+    TransactionsUnchecked: Warning, Local, OwnPartitions;
     /// A recovery or rollback may have split transactions of these producers. Their transactional ids are held.
     ///
     /// [Compare their output with their input](../applications/transactions.md#incomplete-transactions), and
     /// run `chronikctl transaction acknowledge`.
-    IncompleteTransactions: Warning, Local, CodeOnly;
+    IncompleteTransactions: Warning, Local, OwnPartitions;
     /// The markers are deleted that would show whether a recovery has split transactions of these producers.
     ///
     /// The same. Their ids are not held.
-    TransactionsUnverified: Warning, Local, CodeOnly;
+    TransactionsUnverified: Warning, Local, OwnPartitions;
     /// The transactions in `incomplete_transactions` have advanced group offsets, so lost output is not
     /// produced again.
     ///
     /// Stop the applications, and [run the listed
     /// commands](../applications/transactions.md#incomplete-transactions) once.
-    OffsetsAheadOfOutput: Warning, Local, CodeOnly;
+    OffsetsAheadOfOutput: Warning, Local, OwnPartitions;
     /// A partition is led outside its topic's
     /// [`leader.preferred.racks`](../nodes/rack-traffic.md#preferred-leader-racks).
     ///
     /// Run `chronikctl rebalance`, or correct the setting.
-    LeaderRacksUnmet: Info, Local, CodeOnly;
+    LeaderRacksUnmet: Info, Local, OwnPartitions;
     /// A topic's `read.replica.racks` names a rack without nodes.
     ///
     /// Correct the setting, or add a node with that `broker.rack`.
-    ReadRackEmpty: Info, Local, CodeOnly;
+    ReadRackEmpty: Info, Local, OwnPartitions;
     /// A partition or the metadata has more voters in one [rack](../setup/racks.md) than necessary.
     ///
     /// Start the nodes of the other racks, and run `chronikctl rebalance`.
@@ -454,7 +454,7 @@ finding_codes! {
     /// A partition becomes unavailable if any one of its replicas fails.
     ///
     /// Use three replicas, and a lower `min.insync.replicas`.
-    NoFaultTolerance: Info, Local, CodeOnly;
+    NoFaultTolerance: Info, Local, OwnPartitions;
     /// An [automatic repair](../nodes/self-repair.md) starts when its countdown ends.
     ///
     /// Nothing. To prevent it, run `chronikctl config set auto_repair=false`.

@@ -166,7 +166,9 @@ pub(super) fn health(
     partitions: &[impl std::borrow::Borrow<PartitionView>],
 ) -> HealthReport {
     let (sees_topic, sees_group) = (|it: &str| view.sees_topic(it), |it: &str| view.sees_group(it));
-    views::visible_health(report, cluster, partitions, &sees_topic, &sees_group)
+    views::visible_health(report, cluster, partitions, &sees_topic, &sees_group, &|it| {
+        view.sees_transaction(it)
+    })
 }
 
 #[cfg(test)]

@@ -5,11 +5,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use chronik_admin_types::ErrorCode::ProxyLimit;
+use chronik_admin_types::ErrorCode::{ProxyLimit, QuotaExceeded};
 use chronik_admin_types::v1::EncodingError;
 use chronik_admin_types::{Health, Problem};
 use chronik_http::ReadError;
-use reqwest::header::HeaderMap;
+use reqwest::header::{HeaderMap, RETRY_AFTER};
 use reqwest::{RequestBuilder, StatusCode};
 use serde::de::DeserializeOwned;
 
@@ -22,6 +22,8 @@ use crate::process::{job, signals};
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The cause of a request that a node has not responded to in time.
 pub(super) const TIMED_OUT: &str = "the request timed out";
+/// How long a request waits in all for a quota.
+const MAX_THROTTLE: Duration = Duration::from_mins(1);
 /// The largest response that is read, in bytes.
 const MAX_RESPONSE_BYTES: usize = 256 << 20;
 
@@ -55,7 +57,7 @@ pub(super) async fn exchange<T>(
     request: RequestBuilder,
     decode: Decode<T>,
 ) -> (Reply<T>, HeaderMap) {
-    match transfer(request).await {
+    match transfer_within_quota(request).await {
         Ok((status, headers, body)) => {
             let decoded = decode(&headers, if status == StatusCode::NO_CONTENT { b"null" } else { &body });
             (understand(url, status, &body, decoded), headers)
@@ -73,6 +75,27 @@ struct Loss {
     /// Whether the node may have seen the request.
     sent: bool,
     cause: String,
+}
+
+/// Repeats a request that a quota has rejected, after the time that the node names.
+fn transfer_within_quota(request: RequestBuilder) -> Pin<Box<dyn Future<Output = Transferred> + Send>> {
+    fn throttle((status, headers, body): &(StatusCode, HeaderMap, Vec<u8>)) -> Option<Duration> {
+        let seconds: u64 = headers.get(RETRY_AFTER)?.to_str().ok()?.parse().ok()?;
+        (problem(*status, body)?.code == QuotaExceeded).then_some(Duration::from_secs(seconds.max(1)))
+    }
+    Box::pin(async {
+        let mut left = MAX_THROTTLE;
+        while let Some(attempt) = request.try_clone() {
+            let response = transfer(attempt).await?;
+            let Some(wait) = throttle(&response).filter(|wait| *wait <= left) else { return Ok(response) };
+            left -= wait;
+            tokio::select! {
+                () = signals::overdue() => return Ok(response),
+                () = tokio::time::sleep(wait) => {}
+            }
+        }
+        transfer(request).await
+    })
 }
 
 /// Sends a request and reads the whole response. The future is boxed so that the HTTP client is compiled once

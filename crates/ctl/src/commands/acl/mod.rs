@@ -22,6 +22,7 @@ use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants::{self, WithDependants};
 use crate::support::enforcement::PrepareArgs;
+use crate::support::own_access;
 use crate::support::pattern::MatchArgs;
 use crate::support::table::{Column, prose, render, text, word};
 use crate::support::{acl_pages, rule_warnings, truncation, undo};
@@ -145,7 +146,8 @@ impl ListArgs {
             return Err(CommandError::Usage("specify one resource, or none to list all".into()));
         }
         let mut query: Vec<_> =
-            self.principal.into_iter().map(|principal| ("principal", principal)).collect();
+            self.principal.iter().map(|principal| ("principal", principal.clone())).collect();
+        let selects_resource = !resources.is_empty();
         for (kind, name) in resources {
             query.extend([
                 ("resource_type", word(kind)),
@@ -154,7 +156,16 @@ impl ListArgs {
             ]);
         }
         let client = call.client()?;
-        let mut acls = acl_pages::read(&client, &query).await?;
+        let mut acls = match acl_pages::read(&client, &query).await {
+            Err(denial) if !selects_resource => {
+                let mut own = own_access::instead(&client, denial, self.principal.as_deref()).await?;
+                own_access::note(call, &own, "entries");
+                own.acls.retain(|entry| self.principal.as_ref().is_none_or(|it| *it == entry.principal));
+                let count = own.acls.len() as u64;
+                Acls { applied: true, super_users: Vec::new(), acls: own.acls, count, next_cursor: None }
+            }
+            all => all?,
+        };
         let received = acls.acls.len();
         acls.acls.retain(|AclEntry { principal, name, .. }| {
             [name, principal, principal.trim_start_matches("User:")]

@@ -255,7 +255,7 @@ fn info(key: &AccessKey) -> KeyInfo {
     KeyInfo { principal: key.principal.clone(), ..KeyInfo::new(view(key), allow, key.expires_at_ms) }
 }
 
-fn view(key: &AccessKey) -> KeyView {
+pub(super) fn view(key: &AccessKey) -> KeyView {
     KeyView {
         id: key.id.clone(),
         name: key.name.clone(),

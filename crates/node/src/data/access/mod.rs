@@ -6,6 +6,7 @@
 mod acl_entries;
 pub mod acls;
 pub mod keys;
+mod principals;
 mod quotas;
 mod tokens;
 mod users;

@@ -5,7 +5,9 @@
 use std::time::Duration;
 
 use chronik_admin_types::ErrorCode;
-use chronik_admin_types::v1::{CreateUserRequest, NewPassword, SetPasswordRequest, UserView};
+use chronik_admin_types::v1::{
+    CreateUserRequest, DeletedUser, NewPassword, SetPasswordRequest, UserDeletion, UserView,
+};
 use chronik_util::blocking::compute;
 use chronik_util::now_ms;
 
@@ -72,17 +74,27 @@ impl Access {
             .await
     }
 
-    /// Deletes a user, and returns it.
-    pub async fn delete_user(&self, name: &str, dry_run: bool) -> Result<UserView, ServiceError> {
-        let user = self.user(name)?;
+    /// Deletes the credentials of a user, after the `effects` of its deletion. It needs none if it has had any effect.
+    pub async fn delete_user(
+        &self,
+        name: &str,
+        effects: UserDeletion,
+        dry_run: bool,
+    ) -> Result<DeletedUser, ServiceError> {
+        let user = match self.user(name) {
+            Err(_) if !(effects.revoked_keys.is_empty() && effects.deleted_acls.is_empty()) => {
+                return Ok(DeletedUser { user: view(name, &Credentials::new()), effects });
+            }
+            user => user?,
+        };
         if !dry_run {
             let remove = |mechanism| UserChange::Remove { user: name.to_owned(), mechanism };
             self.change_users(ScramMechanism::ALL.map(remove).to_vec()).await?;
         }
-        Ok(user)
+        Ok(DeletedUser { user, effects })
     }
 
-    fn user(&self, name: &str) -> Result<UserView, ServiceError> {
+    pub(super) fn user(&self, name: &str) -> Result<UserView, ServiceError> {
         self.context.metadata.image().users().get(name).map(|credentials| view(name, credentials)).ok_or_else(
             || {
                 unknown(

@@ -86,7 +86,8 @@ impl fmt::Display for MissingRight {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.topic {
             Some(topic) => write!(f, "{:?} on topic '{topic}'", self.operation),
-            None => write!(f, "{:?} on a topic that the group reads", self.operation),
+            None if self.operation == Operation::Read => f.write_str("Read on a topic that the group reads"),
+            None => write!(f, "{:?} on the group's dead-letter topic", self.operation),
         }
     }
 }
@@ -129,7 +130,7 @@ impl<'a> Rules<'a> {
         Some(MissingRight { operation: Operation::Read, topic })
     }
 
-    /// Returns the right for whose lack [`Self::authorize`] has rejected these changes.
+    /// Returns a right that `who` lacks for the settings after these changes.
     pub(crate) fn missing_for(
         &self,
         who: &Who<'_>,
@@ -138,7 +139,14 @@ impl<'a> Rules<'a> {
         changes: &BTreeMap<String, Option<String>>,
     ) -> Option<MissingRight> {
         let after = changed(self.image.group_configs().get(group), changes);
-        self.missing_right(who, Route::of(Some(&after))?, sources.iter().map(String::as_str))
+        let mut right =
+            self.missing_right(who, Route::of(Some(&after))?, sources.iter().map(String::as_str))?;
+        // The client may learn only a name that it has sent, or may describe.
+        let sees = |topic: &str| {
+            self.authorizer.is_none_or(|it| it.may(who, Operation::Describe, ResourceType::Topic, topic))
+        };
+        right.topic.take_if(|topic| !changes.contains_key(DEAD_LETTER_TOPIC.name) && !sees(topic));
+        Some(right)
     }
 
     /// Checks validated changes of a group's settings, and adds the change of the owner to them. A client without the rights
@@ -162,7 +170,7 @@ impl<'a> Rules<'a> {
             return Ok(());
         };
         let who = Who { principal: &by.principal, host: &by.host };
-        match self.missing_right(&who, new, sources.iter().map(String::as_str)) {
+        match self.missing_for(&who, group, sources, changes) {
             None => {
                 changes.insert(OWNER_PRINCIPAL.to_owned(), Some(who.principal.to_owned()));
                 changes.insert(OWNER_HOST.to_owned(), Some(who.host.to_owned()));

@@ -242,6 +242,9 @@ impl TopicChanges {
             let similar = nearest(&topic, &known);
             return Err(unknown(UnknownTopic, detail, similar, "chronikctl topic list --deleted"));
         };
+        if let Some(view) = &caller.view {
+            view.require_earlier_owner(&image, deleted)?;
+        }
         let topic = &deleted.topic.name;
         let name = new_name.unwrap_or_else(|| topic.clone());
         let back = self

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use chronik_acl::{Operation, ResourceType};
 use chronik_admin_types::ErrorCode::{
     Forbidden, InvalidRequest, NoDeadLetterTopic, PartitionUnavailable, TimedOut,
 };
@@ -57,6 +58,11 @@ impl ConsumerGroups {
         for (at, letters) in by_partition {
             match image.topic(&at.0).filter(|_| own.contains(&at)) {
                 Some(topic) => {
+                    // The group may have got this topic after the route has checked the others.
+                    caller.require(Operation::Read, ResourceType::Topic, &topic.name)?;
+                    if request.republish {
+                        caller.require(Operation::Write, ResourceType::Topic, &topic.name)?;
+                    }
                     let (topic, partition) = (topic.clone(), at.1);
                     returns.push(
                         Return { groups: self, records, group, request, caller, topic, partition }

@@ -82,6 +82,7 @@ impl Transactions {
         unverified.retain(|producer, _| !suspects.contains_key(producer) && !unknown.contains_key(producer));
         let mut producers = describe(&suspects, "markers lost");
         producers.extend(describe(&unknown, "outcome unknown, aborted"));
+        let unverified_topics = topics_of(unverified.values());
         let mut unverified = describe(&unverified, "markers deleted");
         for producer in &producers {
             warn!("incomplete_transactions: {producer}");
@@ -100,7 +101,7 @@ impl Transactions {
         producers.truncate(MAX_STORED);
         rewinds.truncate(MAX_STORED);
         unverified.truncate(MAX_STORED);
-        let check = TransactionCheck {
+        let mut check = TransactionCheck {
             recovered_ms,
             node: self.context.id(),
             producer_count,
@@ -108,13 +109,14 @@ impl Transactions {
             rewind_count,
             rewinds,
             needs_acknowledgement: can_hold && (producer_count > 0 || !unverified.is_empty()),
-            held: if can_hold {
-                held_ids(suspects.values().chain(unknown.values()))
-            } else {
-                BTreeSet::new()
-            },
             unverified,
+            ..TransactionCheck::default()
         };
+        if can_hold {
+            let incomplete = || suspects.values().chain(unknown.values());
+            (check.held, check.topics) = (held_ids(incomplete()), topics_of(incomplete()));
+            check.unverified_topics = unverified_topics;
+        }
         self.context.metadata.propose(Command::RecordTransactionCheck { check }, TIMEOUT).await?;
         Ok(())
     }
@@ -233,12 +235,21 @@ fn unknown_outcomes(image: &MetadataImage) -> BTreeMap<i64, Suspect> {
 }
 
 fn held_ids<'s>(suspects: impl Iterator<Item = &'s Suspect>) -> BTreeSet<String> {
+    first_names(suspects.map(|it| &it.id).filter(|id| !id.is_empty()))
+}
+
+fn topics_of<'s>(suspects: impl Iterator<Item = &'s Suspect>) -> BTreeSet<String> {
+    let topics: BTreeSet<_> = suspects.flat_map(|it| &it.partitions).map(|(topic, _)| topic).collect();
+    first_names(topics.into_iter())
+}
+
+fn first_names<'n>(names: impl Iterator<Item = &'n String>) -> BTreeSet<String> {
     let mut bytes = 0;
-    let fits = |id: &String| {
-        bytes += id.len();
+    let fits = |name: &&String| {
+        bytes += name.len();
         bytes <= MAX_HELD_BYTES
     };
-    suspects.map(|it| it.id.clone()).filter(|id| !id.is_empty()).take_while(fits).collect()
+    names.take_while(fits).cloned().collect()
 }
 
 /// Describes each producer, in order. `damage` is the state of its partitions.
