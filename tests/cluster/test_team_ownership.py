@@ -4,8 +4,10 @@ import collections
 import dataclasses
 import json
 import random
+import uuid
 
 import cluster as clusters
+import messages
 import pytest
 import security
 from confluent_kafka import Producer
@@ -109,6 +111,8 @@ def test_the_next_owner_of_a_name_cannot_undelete_the_earlier_records(is_open):
         cluster.start()
         for request in ({}, {"new_name": "later.found"}):
             assert "may be another owner's" in later.send("POST", "topics/customers/undelete", request).text
+        assert "customers" not in text_of(later, "topic", "list", "--deleted")
+        assert "earlier.kept" in text_of(earlier, "topic", "list", "--deleted")
         earlier.must("POST", "topics/earlier.kept/undelete", {"new_name": "earlier.back"})
         admin.must("POST", "topics/customers/undelete", {})
 
@@ -135,13 +139,35 @@ def test_a_user_ends_with_its_keys_and_rights_and_undo_restores_only_the_acls(ad
     assert "password and keys are gone" in text_of(admin, "undo", entry["id"], "--yes", code=1)
 
 
-def test_deleting_a_user_opens_no_resource():
+def test_deleting_a_user_opens_no_resource(tmp_path):
     with running(allow_everyone_if_no_acl_found=True) as cluster:
         admin = Caller(cluster.nodes[0])
         team, _ = onboard(admin, "leaver")
         team.must("POST", "topics", {"topic": "leaver.data", "partitions": 1})
         assert "from becoming open" in text_of(admin, "user", "delete", "leaver", "--yes")
         assert [read(admin.bound(f"User:{name}"), "leaver.data") for name in ("leaver", "stranger")] == [None, None]
+
+        assert "denials already name this user" in text_of(admin, "user", "create", "leaver")
+        file = tmp_path / "leaver.yaml"
+        scope = f"cluster_id: '{cluster.status()['cluster_id']}'\nscope: {{resources: [leaver.*]}}\n"
+        file.write_text(scope + "acls: []")
+        assert "would open its resource" in text_of(admin, "apply", "-f", file, "--prune", "--yes", code=1)
+        assert read(admin.bound("User:stranger"), "leaver.data") is None
+        entry = "{principal: leaver, operations: all, resource_type: topic, name: leaver., pattern_type: prefixed}"
+        file.write_text(scope + f"acls: [{entry}]")
+        assert "has no effect until" in text_of(admin, "apply", "-f", file, "--yes")
+        text_of(admin, "apply", "-f", file, "--prune", "--yes")
+        assert read(admin.bound("User:leaver"), "leaver.data") == []
+
+
+def test_the_check_of_a_deletion_includes_the_right_on_the_cluster(admin):
+    team, _ = onboard(admin, "janitor")
+    admin.must("POST", "topics", {"topic": "foreign.log"})
+    right = ["--principal", "User:janitor", "--operation", "delete"]
+    text_of(admin, "acl", "check", *right, "--topic", "foreign.log", code=10)
+    assert "deleting any topic" in text_of(admin, "acl", "create", *right, "--cluster")
+    assert "ALLOWED delete on topic foreign.log" in text_of(admin, "acl", "check", *right, "--topic", "foreign.log")
+    team.must("DELETE", "topics/foreign.log")
 
 
 def test_a_kafka_client_deletes_only_the_credentials_and_the_next_creation_names_the_keys(admin):
@@ -195,9 +221,11 @@ def test_a_team_sees_its_own_acls_and_quotas(admin):
         admin.must("PATCH", "quotas", {"entity": entity, "limits": {"producer_byte_rate": 1e9}})
     for command, shown in [("acl list", "curious."), ("quota list", "user curious"), ("user describe curious", "SCRAM-SHA-512")]:
         text = text_of(team, *command.split())
-        assert shown in text and "neighbour" not in text, text
+        assert shown in text and "neighbour" not in text and "Warning" not in text, text
     for command in ["acl list --principal User:neighbour", "user describe neighbour"]:
         text_of(team, *command.split(), code=4)
+    denial = text_of(team, "topic", "describe", "public.news", code=4)
+    assert denial.endswith("--operation describe --topic public.news"), "an administrator does not use the team's key"
 
 
 def test_a_team_rotates_its_password_only_with_a_key_that_gains_nothing_by_it(admin):
@@ -220,6 +248,7 @@ def test_a_team_diagnoses_its_failed_logins_beside_those_of_another(admin):
     until(lambda: all(user in admin.send("GET", "clients").text for user in ("locked", "stranger")), "both have failed")
     text = " ".join(team.ctl("why", "client", "shared-id").stdout.split())
     assert "from 127.0.0.1" in text and "user describe locked" in text and "stranger" not in text, text
+    assert "0 new connections" not in text
     del producers
 
 
@@ -237,6 +266,20 @@ def test_a_denial_does_not_name_a_hidden_dead_letter_topic(admin):
     admin.must("PATCH", "groups/worker.jobs", {"config": {DEAD_LETTERS: "dlq.hidden"}})
     denial = team.send("PATCH", "groups/worker.jobs", {"config": {"errors.deadletterqueue.copy.record.enable": "true"}})
     assert denial.status == 403 and "dlq.hidden" not in denial.text
+
+
+def test_a_denial_by_id_does_not_reveal_the_name_of_the_topic(admin):
+    team, password = onboard(admin, "guesser")
+    admin.must("POST", "topics", {"topic": "merger.plans", "partitions": 1})
+    topic_id = uuid.UUID(admin.get("topics/merger.plans")["topic_id"])
+    with messages.Connection(admin.node.at(security.LOGIN)) as connection:
+        connection.log_in("guesser", password)
+        connection.ask("Metadata", 12, topics=[{"name": None, "topic_id": topic_id}, {"name": "typed.name"}])
+        connection.ask("Fetch", 13, topics=[{"topic_id": topic_id, "partitions": [{"partition": 0}]}])
+        connection.ask("Produce", 13, acks=1, topic_data=[{"topic_id": topic_id, "partition_data": [{"index": 0}]}])
+        until(lambda: "write on topic merger.plans" in admin.send("GET", "clients").text, "the administrator sees the denials")
+        seen = [team.send("GET", path).text for path in ("clients", "audit")]
+    assert "typed.name" in seen[0] and "merger" not in "".join(seen)
 
 
 class Tenants:

@@ -8,6 +8,7 @@
 use std::sync::Arc;
 
 use chronik_acl::{Authorizer, CLUSTER_NAME, Operation, ResourceType, Who, operation_bits, operations_on};
+use chronik_vitals::Denial;
 use kafka_protocol::{error::ResponseError, messages::ApiKey};
 
 use super::{
@@ -35,8 +36,9 @@ struct Restrictions {
 
 impl Restrictions {
     /// Counts a denial for the audit log and the client's vital signs.
-    fn reject(&self, operation: Operation, kind: ResourceType, name: &str) {
-        self.stats.activity().count_denial(operation, kind, name, self.stats.peer().ip());
+    fn reject(&self, operation: Operation, kind: ResourceType, name: &str, is_named: bool) {
+        let host = self.stats.peer().ip();
+        self.stats.activity().count_denial(Denial { operation, kind, name: name.to_owned(), host, is_named });
         let action = operation.name().to_lowercase();
         let object = format!("{} {name}", kind.name().to_lowercase());
         self.audit_counter.note(AuditEvent {
@@ -96,9 +98,19 @@ impl Rights {
 
     /// Whether the client may do this with the resource. A denial is counted for the audit log.
     pub(crate) fn may(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
+        // Most requests can refer to a topic by its id, and some settings refer to one.
+        self.check(operation, kind, name, kind != ResourceType::Topic)
+    }
+
+    /// Like `may_topic`, for a name that the request contains. A team's diagnoses may then show it.
+    pub(crate) fn may_named_topic(&self, operation: Operation, topic: &str) -> bool {
+        self.check(operation, ResourceType::Topic, topic, true)
+    }
+
+    fn check(&self, operation: Operation, kind: ResourceType, name: &str, is_named: bool) -> bool {
         let may = self.could(operation, kind, name);
         if let (false, Some(judged)) = (may, &self.0) {
-            judged.reject(operation, kind, name);
+            judged.reject(operation, kind, name, is_named);
         }
         may
     }

@@ -100,7 +100,7 @@ fn rejection(error: Error) -> ServiceError {
     let message = error.to_string();
     match error {
         Error::Denied(_) | Error::ReferenceDenied => {
-            let remedy = "an administrator can allow it with chronikctl acl create";
+            let remedy = "an administrator can allow it with an ACL entry for your principal; see chronikctl acl create --help";
             ServiceError::new(ErrorKind::Forbidden, ErrorCode::AclDenied, message, remedy)
         }
         Error::SubjectNotFound(subject) => {

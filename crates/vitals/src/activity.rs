@@ -123,6 +123,9 @@ pub struct Denial {
     pub name: String,
     /// An address from which it was attempted.
     pub host: IpAddr,
+    /// Whether the client is known to have sent this name. Otherwise it may know only the id of the topic.
+    #[serde(default)]
+    pub is_named: bool,
 }
 
 /// How the members of a client came and went in one group.
@@ -265,18 +268,23 @@ impl Activity {
     }
 
     /// Counts a denied operation.
-    pub fn count_denial(&mut self, operation: Operation, kind: ResourceType, name: &str, host: IpAddr) {
+    pub fn count_denial(&mut self, mut denial: Denial) {
         self.counters.denials += 1;
-        self.keep_denial(operation, kind, prefix(name, MAX_TEXT), host);
+        denial.name = prefix(&denial.name, MAX_TEXT).to_owned();
+        self.keep_denial(&denial);
     }
 
-    fn keep_denial(&mut self, operation: Operation, kind: ResourceType, name: &str, host: IpAddr) {
-        if !self.denials.iter().any(|it| (it.operation, it.kind, &*it.name) == (operation, kind, name)) {
-            if self.denials.len() >= MAX_NAMES {
-                self.denials.remove(0);
-            }
-            self.denials.push(Denial { operation, kind, name: name.to_owned(), host });
+    fn keep_denial(&mut self, new: &Denial) {
+        let is_same =
+            |it: &&mut Denial| (it.operation, it.kind, &it.name) == (new.operation, new.kind, &new.name);
+        if let Some(kept) = self.denials.iter_mut().find(is_same) {
+            kept.is_named |= new.is_named;
+            return;
         }
+        if self.denials.len() >= MAX_NAMES {
+            self.denials.remove(0);
+        }
+        self.denials.push(new.clone());
     }
 
     /// Counts a request to a group's coordinator, and the change of membership that it made, if any.
@@ -328,8 +336,8 @@ impl Activity {
             self.software.clone_from(&other.software);
         }
         self.errors.add(&other.errors);
-        for Denial { operation, kind, name, host } in &other.denials {
-            self.keep_denial(*operation, *kind, name, *host);
+        for denial in &other.denials {
+            self.keep_denial(denial);
         }
         self.oversized_bytes = self.oversized_bytes.max(other.oversized_bytes);
         for (quota, delay) in &other.throttled_us {

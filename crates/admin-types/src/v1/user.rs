@@ -118,7 +118,8 @@ pub struct UserDeletion {
     pub deleted_acls: Vec<AclEntry>,
     /// Denials for its principal. They keep resources closed that `allow_everyone_if_no_acl_found` would open.
     pub created_acls: Vec<AclEntry>,
-    /// Whether a rule under `[[oidc.grants]]` in this node's configuration names its principal. That rule stays.
+    /// Whether a rule under `[[oidc.grants]]` in this node's configuration names its principal, or can take it from a
+    /// claim. That rule stays.
     pub has_grant: bool,
 }
 

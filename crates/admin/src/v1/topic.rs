@@ -44,11 +44,7 @@ pub(super) fn routes() -> Vec<Route> {
             let change = quotas::mutation(&call, expected, change, |it| it.partitions);
             audit.record_values(change, |it| it.changes.clone()).await
         }),
-        Route::read(&DELETED_TOPICS, async |call, ()| {
-            let mut deleted = call.topic_changes.deleted_topics();
-            deleted.topics.retain(|it| call.caller.sees_topic(&it.topic));
-            Ok(deleted)
-        }),
+        Route::read(&DELETED_TOPICS, async |call, ()| Ok(call.topic_changes.deleted_topics(&call.caller))),
         Route::change(&UNDELETE_TOPIC, undelete),
         Route::read(&TOPIC_CLIENTS, async |call, Name(topic)| {
             Ok(call.topic_changes.topic_clients(topic, &call.caller).await?)

@@ -202,10 +202,15 @@ impl OidcConfig {
         Ok(Person { subject, name, role: grant.role, allow: grant.allow.clone(), principal })
     }
 
-    /// Whether a rule names this principal.
-    pub fn names_principal(&self, principal: &str) -> bool {
-        let mut grants = self.issuers.iter().flat_map(|issuer| &issuer.grants);
-        grants.any(|grant| matches!(&grant.binding, Binding::Principal(named) if named == principal))
+    /// Whether a rule names this principal, or can take it from a claim.
+    pub fn can_grant_principal(&self, principal: &str) -> bool {
+        self.issuers.iter().any(|issuer| {
+            issuer.grants.iter().any(|grant| match &grant.binding {
+                Binding::Unbound => false,
+                Binding::Principal(named) => named == principal,
+                Binding::Claim(_) => principal.starts_with(&format!("{USER}{}", issuer.qualify(""))),
+            })
+        })
     }
 
     fn principal_in(&self, issuer: &Issuer, claim: &str, claims: &Claims) -> Result<String, Denial> {

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use chronik_acl::Permission;
 use chronik_admin_types::ErrorCode::UnknownUser;
 use chronik_admin_types::v1::{
-    CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_USERS,
+    CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_ACLS, LIST_USERS,
     NewPassword, SET_PASSWORD, SetPasswordRequest, USER_DELETION, USER_USAGE, UserDeletion, UserView,
 };
 use chronik_common::admin::command::{CommandError, Report};
@@ -218,6 +219,7 @@ impl CreateArgs {
         let new = client.send(&CREATE_USER, [], &request).await?;
         warn_of_spaces(call, request.password.as_deref());
         warn_of_keys(call, &client, &new.name).await;
+        warn_of_denials(call, &client, &new.name).await;
         shown(call, &new, "is created")
     }
 }
@@ -268,6 +270,16 @@ async fn warn_of_keys(call: &Call<'_>, client: &AdminClient, user: &str) {
         call.note(&format!(
             "Warning: the key {name} is already bound to this user. If it is an earlier owner's: {revoke}"
         ));
+    }
+}
+
+/// Denials outlive a user, and `user delete` can create some.
+async fn warn_of_denials(call: &Call<'_>, client: &AdminClient, user: &str) {
+    let principal = format!("User:{user}");
+    let Ok(listed) = client.fetch(&LIST_ACLS, [], &[("principal", principal.clone())]).await else { return };
+    if listed.acls.iter().any(|it| it.permission == Permission::Deny && it.principal == principal) {
+        let list = call.command(&CommandLine::new("acl list").option("--principal", &principal).to_string());
+        call.note(&format!("Warning: denials already name this user, and no grant overrides them: {list}"));
     }
 }
 

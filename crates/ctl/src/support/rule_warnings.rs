@@ -10,7 +10,7 @@ use chronik_acl::{
     Binding, EVERY_PRINCIPAL, Operation, Pattern, PatternType, ResourceType, WILDCARD, host_text,
     operations_on,
 };
-use chronik_admin_types::v1::QuotaEntity;
+use chronik_admin_types::v1::{HIDDEN_NAME, QuotaEntity};
 use chronik_config::validate_topic_name;
 use chronik_util::CommandLine;
 use chronik_util::screen::visible;
@@ -83,7 +83,7 @@ fn resource(Pattern { kind, name, pattern }: &Pattern) -> Option<String> {
     };
     if matches!(
         (pattern, name.as_str()),
-        (PatternType::Prefixed, "." | "..") | (PatternType::Literal, WILDCARD)
+        (PatternType::Prefixed, "." | "..") | (PatternType::Literal, WILDCARD) | (_, HIDDEN_NAME)
     ) {
         return None;
     }
@@ -143,6 +143,10 @@ fn host(text: &str) -> Option<String> {
 }
 
 fn operation(Binding { resource, operation, permission, .. }: &Binding) -> Option<String> {
+    if (resource.kind, *operation) == (ResourceType::Cluster, Operation::Delete) {
+        let warning = "delete on the cluster allows deleting any topic, whatever the topic's ACLs say";
+        return (*permission == chronik_acl::Permission::Allow).then(|| warning.to_owned());
+    }
     let valid = operations_on(resource.kind);
     // Allowing one of these also allows describing.
     let implies_describe = *permission == chronik_acl::Permission::Allow

@@ -31,8 +31,8 @@ pub(crate) fn render_effects(effects: &UserDeletion, width: Option<u16>) -> Stri
         }
     }
     if effects.has_grant {
-        let warning = "A rule under [[oidc.grants]] still lets people act as this user, and as any later one of its \
-                       name. Remove it from the nodes' files.";
+        let warning = "A rule under [[oidc.grants]] can still let people act as this user, and as any later one of \
+                       its name. Remove the rule from the nodes' files, or the people at the provider.";
         out.push('\n');
         hanging(&mut out, "", warning, width);
     }
@@ -102,7 +102,9 @@ impl UserRules {
             hanging(&mut out, "  ", &rule, width);
         }
         if !commands.is_empty() {
-            paragraph(&mut out, format_args!("To delete them:"));
+            let has_denial = self.acls.iter().any(|entry| entry.permission == Permission::Deny);
+            let except = if has_denial { ", except the denials" } else { "" };
+            paragraph(&mut out, format_args!("To delete them{except}:"));
         }
         for command in commands {
             line(&mut out, format_args!("  {}", call.command(&command.to_string())));

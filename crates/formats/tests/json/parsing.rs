@@ -59,6 +59,7 @@ fn an_invalid_keyword_is_named_by_its_pointer_unless_parsing_is_lenient() {
     for (schema, expected) in [
         (json!({"properties": {"a/b": {"type": "text"}}}), "#/properties/a~1b/type must be object, array"),
         (json!({"type": ["null", "null"]}), "#/type must be"),
+        (json!({"type": "record", "fields": []}), "if the schema is Avro"),
         (json!({"items": [{}, {"minLength": -1}]}), "#/items/1/minLength must be an integer"),
         (json!({"definitions": {"a": {"required": true}}}), "#/definitions/a/required must be an array"),
         (json!({"properties": {"a": "string"}}), "#/properties has \"a\", which must be a schema"),

@@ -30,7 +30,7 @@ pub(super) fn start<B: Backend>(call: &Call<B>, request: CreateTopicsRequest) ->
     let mut checked = Vec::new();
     for topic in each_once(request.topics, |topic| topic.name.clone()) {
         let name = topic.name.clone();
-        let may_create = may_create_all || call.rights.may_topic(Operation::Create, &name);
+        let may_create = may_create_all || call.rights.may_named_topic(Operation::Create, &name);
         let result = check(topic, twice.contains(&name), may_create).and_then(|topic| {
             within_limit.clone()?;
             let partitions = if request.validate_only { 0 } else { partitions(&topic, usual) };

@@ -164,7 +164,7 @@ fn look_up<B: Backend>(
     let Some(name) = name else {
         return fail(None, ResponseError::InvalidRequest);
     };
-    if !rights.may_topic(Operation::Describe, &name) {
+    if !rights.may_named_topic(Operation::Describe, &name) {
         return TopicLookup::Rejected { name: Some(name), id };
     }
     match node.topic(&name) {
@@ -178,7 +178,7 @@ fn look_up<B: Backend>(
 fn judge_creation(rights: &Rights, topic: TopicLookup) -> TopicLookup {
     match topic {
         TopicLookup::Failed { name: Some(name), id, error: ResponseError::UnknownTopicOrPartition }
-            if !rights.may_topic(Operation::Create, &name) =>
+            if !rights.may_named_topic(Operation::Create, &name) =>
         {
             TopicLookup::Rejected { name: Some(name), id }
         }

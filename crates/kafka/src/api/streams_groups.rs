@@ -132,7 +132,7 @@ async fn create<B: Backend>(
     let mut topics = Vec::new();
     for topic in missing.into_iter().take(MAX_CHANGES) {
         let name = topic.name.clone();
-        let checked = if may_create_all || rights.may_topic(Operation::Create, &name) {
+        let checked = if may_create_all || rights.may_named_topic(Operation::Create, &name) {
             create_topics::check(topic, false, true)
         } else {
             Err(Failure::new(

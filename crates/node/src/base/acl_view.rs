@@ -162,6 +162,15 @@ impl AclView {
         }
     }
 
+    /// Whether the caller has been able to describe a topic ever since its deletion.
+    pub fn sees_deleted(&self, image: &MetadataImage, deleted: &DeletedTopic) -> bool {
+        let name = &deleted.topic.name;
+        self.sees_topic(name) && {
+            let acls = image.acls_since_deletion(deleted, &self.authorizer);
+            acls.may(&self.who(), Operation::Describe, ResourceType::Topic, name)
+        }
+    }
+
     /// Rejects a caller that could not have deleted the topic, because it got that right only afterwards.
     pub fn require_earlier_owner(
         &self,

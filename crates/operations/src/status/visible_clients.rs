@@ -1,17 +1,23 @@
 //! Restricts the vital signs of clients, their traffic and the evidence for their diagnoses to the view of a bound
 //! caller.
 
-use chronik_admin_types::v1::HIDDEN_NAME;
-use chronik_admin_types::v1::{ClientActivity, TrafficFlow, TransactionView};
+use std::collections::BTreeSet;
+
+use chronik_admin_types::v1::{ClientActivity, HIDDEN_NAME, TrafficFlow, TransactionView};
 use chronik_node::base::acl_view::AclView;
 use chronik_status::consumers::Assessment;
-use chronik_vitals::Report;
+use chronik_vitals::{Activity, Report};
+use kafka_protocol::error::ResponseError::TopicAuthorizationFailed;
 
 /// Keeps the clients of the caller's principal, and the failed logins as its user.
 pub(super) fn own_clients(view: &AclView, report: &mut Report) {
     report.clients.retain_mut(|client| {
         if client.key.principal.is_some() {
-            return view.is_own_client(client.key.principal.as_deref());
+            let is_own = view.is_own_client(client.key.principal.as_deref());
+            if is_own {
+                drop_hidden_topics(view, &mut client.activity);
+            }
+            return is_own;
         }
         // Until they have logged in, all clients with the same id share one entry.
         let mut errors = std::mem::take(&mut client.activity).errors;
@@ -19,6 +25,14 @@ pub(super) fn own_clients(view: &AclView, report: &mut Report) {
         client.activity.count_errors(&errors);
         !client.activity.errors.entries().is_empty()
     });
+}
+
+/// Drops the denials of hidden topics whose names the client may not know.
+fn drop_hidden_topics(view: &AclView, Activity { denials, errors, .. }: &mut Activity) {
+    let named: BTreeSet<_> = denials.iter().filter(|it| it.is_named).map(|it| it.name.clone()).collect();
+    let is_known = |name: &str| name.is_empty() || named.contains(name) || view.sees_topic(name);
+    denials.retain(|it| is_known(&it.name));
+    errors.retain(|it| it.error() != TopicAuthorizationFailed || is_known(&it.resource));
 }
 
 /// A hidden transaction stays without its id, because it still explains why a consumer waits.

@@ -93,7 +93,7 @@ macro_rules! queries {
 
 queries! { |node, caller|
     cluster_snapshot() -> Arc<ClusterSnapshot> = node.status.snapshot_for_operator().await;
-    deleted_topics() -> DeletedTopics = Ok::<_, ServiceError>(node.topic_changes.deleted_topics());
+    deleted_topics() -> DeletedTopics = Ok::<_, ServiceError>(node.topic_changes.deleted_topics(caller));
     topic_erasures(topic: String) -> TopicErasures = erasure::progress(&node.context, &topic).await;
     read_records(topic: String, request: ReadRecordsRequest) -> RecordPage =
         node.record_access.read(&topic, request, caller).await;

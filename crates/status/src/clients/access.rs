@@ -12,7 +12,7 @@ use crate::advice::{Granted, Suggestion, diagnosis};
 pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut Topics<'_>) -> Vec<Diagnosis> {
     let Some(principal) = &client.key.principal else { return Vec::new() };
     let mut diagnoses = Vec::new();
-    for denial @ Denial { operation, kind, name, host } in &client.activity.denials {
+    for denial @ Denial { operation, kind, name, host, .. } in &client.activity.denials {
         let denied = format!("{principal} is denied {} on {} {name}", lowercase(operation), lowercase(kind));
         if (evidence.role_denies)(principal, denial) && !is_auto_creation(client, denial) {
             let remedy = "No ACL can allow it. Records need records:read or records:write; groups and changes need the role operator. Give the client a user, or another key.";

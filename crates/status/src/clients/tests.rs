@@ -82,6 +82,10 @@ fn codes(act: impl FnOnce(&mut Activity)) -> String {
     diagnose(act).iter().map(|it| &*it.code).collect::<Vec<_>>().join(" ")
 }
 
+fn denial(operation: Operation, kind: ResourceType, name: &str) -> chronik_vitals::Denial {
+    chronik_vitals::Denial { operation, kind, name: name.into(), host: [10, 0, 0, 1].into(), is_named: true }
+}
+
 #[test]
 fn the_errors_of_an_election_are_a_problem_only_while_they_persist() {
     for (ages, expected) in [(0..3, ""), (30..60, ""), (0..30, "cluster_unavailable")] {
@@ -145,7 +149,7 @@ fn the_longest_part_of_a_slow_request_names_the_node() {
 fn a_client_cannot_widen_the_suggested_grant_by_its_choice_of_names() {
     let command = |group| {
         let deny = |it: &mut Activity| {
-            it.count_denial(Operation::Describe, ResourceType::Group, group, [10, 0, 0, 1].into());
+            it.count_denial(denial(Operation::Describe, ResourceType::Group, group));
         };
         diagnose(deny).remove(0).command
     };
@@ -172,7 +176,7 @@ fn the_operator_is_not_advised_to_create_an_internal_topic_of_streams() {
 #[test]
 fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
     let deny = |it: &mut Activity| {
-        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into());
+        it.count_denial(denial(Operation::Write, ResourceType::Topic, "orders"));
     };
     let found = diagnose_with(&allowing(Operation::Write, "10.0.0.50"), deny).remove(0);
     assert!(found.cause.ends_with("such as 10.0.0.50."), "{}", found.cause);
@@ -182,7 +186,7 @@ fn a_principal_that_is_limited_to_addresses_gets_a_grant_for_one_address() {
 #[test]
 fn a_denial_by_the_role_of_a_key_suggests_no_acl() {
     let mut client = client("app", |it| {
-        it.count_denial(Operation::Write, ResourceType::Topic, "orders", [10, 0, 0, 1].into());
+        it.count_denial(denial(Operation::Write, ResourceType::Topic, "orders"));
     });
     client.key.principal = Some("User:key".into());
     let found = list(&Authorizer::default(), vec![client]).clients.remove(0).diagnoses.remove(0);
@@ -218,7 +222,7 @@ fn a_denied_description_suggests_the_operation_that_the_client_needs() {
     let suggested = |id: &str, topic: &str, act: fn(&mut Activity)| {
         let mut client = client(id, act);
         client.activity.hosts.insert([10, 0, 0, 1].into());
-        client.activity.count_denial(Operation::Describe, ResourceType::Topic, topic, [10, 0, 0, 1].into());
+        client.activity.count_denial(denial(Operation::Describe, ResourceType::Topic, topic));
         let found =
             list(&allowing(Operation::Write, "*"), vec![client]).clients.remove(0).diagnoses.remove(0);
         found

@@ -14,6 +14,9 @@ use super::CHRONIKCTL;
 /// The commands that call no cluster.
 pub const LOCAL_COMMANDS: [&str; 6] = ["assess", "cert", "completions", "context", "demo", "version"];
 
+/// The words that introduce a command for another person, who cannot use this user's key or context.
+const FOR_ADMINISTRATOR: &str = "an administrator can";
+
 /// How the selected cluster is named on a command line. The default names none.
 #[derive(Debug, Clone, Default)]
 pub struct Suggestions {
@@ -50,11 +53,12 @@ impl Suggestions {
         while let Some((before, after)) = rest.split_once(CHRONIKCTL) {
             out += before;
             let is_word = !out.ends_with(|last: char| last.is_alphanumeric() || "/.-_".contains(last));
+            let is_own = is_word && !unwrapped(before).contains(FOR_ADMINISTRATOR);
             let Mention { is_command, place, end } = self.locate(after);
-            out += if is_word && is_command { program.as_str() } else { CHRONIKCTL };
+            out += if is_own && is_command { program.as_str() } else { CHRONIKCTL };
             // A line break may separate a command from the flags that it has.
             let reach = after[end..].find(CHRONIKCTL).map_or(after.len(), |next| end + next);
-            match place.filter(|_| is_word && !unwrapped(&after[..reach]).contains(&unwrapped(&flags))) {
+            match place.filter(|_| is_own && !unwrapped(&after[..reach]).contains(&unwrapped(&flags))) {
                 Some(place) => out.extend([&after[..place], " ", &flags, &after[place..end]]),
                 None => out += &after[..end],
             }

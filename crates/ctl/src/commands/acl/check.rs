@@ -5,7 +5,7 @@
 use std::net::IpAddr;
 
 use chronik_acl::{
-    EVERY_PRINCIPAL, Operation, PatternType, Permission, ResourceType, WILDCARD, operations_on,
+    CLUSTER_NAME, EVERY_PRINCIPAL, Operation, PatternType, Permission, ResourceType, WILDCARD, operations_on,
 };
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclReason, CHECK_ACLS};
 use chronik_common::admin::command::{CommandError, Report};
@@ -78,6 +78,9 @@ struct Check {
     operation: Operation,
     resource_type: ResourceType,
     name: String,
+    /// Whether the decision is that for the same operation on the cluster, which includes all topics.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    is_by_cluster: bool,
     #[serde(flatten)]
     decision: AclDecision,
 }
@@ -88,14 +91,24 @@ impl CheckArgs {
         let client = call.client()?;
         let (mut checks, mut commands) = (Vec::new(), Vec::new());
         for entry in wanted {
-            let query = [
-                ("principal", entry.principal.clone()),
-                ("host", entry.host.clone()),
-                ("operation", word(entry.operation)),
-                ("resource_type", word(entry.resource_type)),
-                ("name", entry.name.clone()),
-            ];
-            let decision = client.fetch(&CHECK_ACLS, [], &query).await?;
+            let decide = async |kind: ResourceType, name: &str| {
+                let query = [
+                    ("principal", entry.principal.clone()),
+                    ("host", entry.host.clone()),
+                    ("operation", word(entry.operation)),
+                    ("resource_type", word(kind)),
+                    ("name", name.to_owned()),
+                ];
+                client.fetch(&CHECK_ACLS, [], &query).await
+            };
+            let (mut decision, mut is_by_cluster) = (decide(entry.resource_type, &entry.name).await?, false);
+            if (entry.operation, entry.resource_type) == (Operation::Delete, ResourceType::Topic)
+                && matches!(decision.reason, AclReason::NoAllowAcl | AclReason::DenyAcl)
+                && let on_cluster = decide(ResourceType::Cluster, CLUSTER_NAME).await?
+                && on_cluster.allowed
+            {
+                (decision, is_by_cluster) = (on_cluster, true);
+            }
             for remedy in remedies(&entry, &decision) {
                 let command = call.command(&remedy.to_string());
                 if !commands.contains(&command) {
@@ -103,7 +116,7 @@ impl CheckArgs {
                 }
             }
             let AclEntry { operation, resource_type, name, .. } = entry;
-            checks.push(Check { operation, resource_type, name, decision });
+            checks.push(Check { operation, resource_type, name, is_by_cluster, decision });
         }
         call.warn_if_stale(&client);
         let allowed = checks.iter().all(|check| check.decision.allowed);
@@ -207,7 +220,8 @@ impl Check {
             AclReason::NotApplied => vec!["ACLs are not applied, because acl.enabled is false.".into()],
             AclReason::SuperUser => vec![format!("{principal} is in acl.super_users, so no ACL applies.")],
             AclReason::NoAclFound => {
-                vec!["No ACL covers the resource, and acl.allow_everyone_if_no_acl_found is true.".into()]
+                let resource = if self.is_by_cluster { "cluster" } else { "resource" };
+                vec![format!("No ACL covers the {resource}, and acl.allow_everyone_if_no_acl_found is true.")]
             }
             AclReason::AllowAcl => allowing.iter().map(|entry| self.rule("By", entry)).collect(),
             AclReason::DenyAcl => {
@@ -233,7 +247,13 @@ impl Check {
             let opposite = if *allowed { "denied" } else { "allowed" };
             lines.push(format!("It is {opposite} from {}.", other_hosts.join(", ")));
         }
-        if !allowed && !operations_on(self.resource_type).contains(&self.operation) {
+        if self.is_by_cluster
+            || (self.operation, self.resource_type) == (Operation::Delete, ResourceType::Cluster)
+        {
+            lines.push(
+                "Delete on the cluster allows deleting any topic, whatever the topic's ACLs say.".into(),
+            );
+        } else if !allowed && !operations_on(self.resource_type).contains(&self.operation) {
             lines.push(format!("No request needs this operation on a {}.", word(self.resource_type)));
         } else if !allowed && self.resource_type == ResourceType::Cluster {
             lines.extend(cluster_caveat(self.operation).map(str::to_owned));
@@ -396,8 +416,13 @@ mod tests {
             let commands = remedies(&request, &decision).iter().map(ToString::to_string).collect();
             let (allowed, principal, name) =
                 (decision.allowed, request.principal.clone(), request.name.clone());
-            let check =
-                Check { operation: request.operation, resource_type: request.resource_type, name, decision };
+            let check = Check {
+                operation: request.operation,
+                resource_type: request.resource_type,
+                name,
+                is_by_cluster: false,
+                decision,
+            };
             describe(&Outcome { allowed, principal, host: None, checks: vec![check], commands }, Some(80))
         });
         insta::assert_snapshot!("acl_check", screens.join("---\n"));

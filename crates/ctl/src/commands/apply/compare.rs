@@ -8,6 +8,7 @@ use chronik_common::admin::command::CommandError;
 use chronik_metadata::SCHEMAS;
 use chronik_util::screen::visible;
 
+use super::acl_effects::AclChanges;
 use super::change::Phase;
 use super::desired::Desired;
 use super::plan::{self, Plan};
@@ -34,6 +35,13 @@ pub(super) async fn plan(
     }
     if plan.created(Phase::CreateTopics).iter().any(|name| name == SCHEMAS) && client.has_registry().await? {
         plan.skip_registry_topic(desired);
+    }
+    if let Some(found) = &state.acls {
+        let changes = AclChanges::of(&plan);
+        plan.warnings.extend(changes.overridden(found));
+        if changes.has_deletions() && cluster::allows_everyone(client).await? {
+            plan.blockers.extend(changes.opened(found));
+        }
     }
     let users = deleted_users::names(&plan);
     if !users.is_empty() {

@@ -38,8 +38,8 @@ pub(super) fn add_effects(
             Some(Ok(effects)) => {
                 plan.warnings.extend(effects.has_grant.then(|| {
                     format!(
-                        "a rule under [[oidc.grants]] still lets people act as user {name}; remove it from the \
-                         nodes' files"
+                        "a rule under [[oidc.grants]] can still let people act as user {name}; remove the rule \
+                         from the nodes' files, or the people at the provider"
                     )
                 }));
                 let keys = effects.revoked_keys.iter().map(|key| format!("{} ({})", key.id, key.name));

@@ -68,9 +68,9 @@ impl Desired {
         }
         if options.prune && desired.ownership.is_none() {
             return Err(format!(
-                "--prune needs a scope, and {name} {has} none; add one such as \"scope: {{resources: [payments.*], \
-                 users: [payments]}}\", or pass --scope. If everything else in the cluster is to be deleted, use \
-                 \"scope: cluster\""
+                "--prune needs a scope, and {name} {has} none. If other files declare it, pass their whole \
+                 directory. Otherwise add one such as \"scope: {{resources: [payments.*], users: [payments]}}\", or \
+                 pass --scope. If everything else in the cluster is to be deleted, use \"scope: cluster\""
             ));
         }
         Ok(desired)

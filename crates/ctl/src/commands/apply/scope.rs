@@ -5,7 +5,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use chronik_acl::{Binding, PatternType, Permission, ResourceType};
+use chronik_acl::{Binding, Operation, PatternType, Permission, ResourceType};
 
 use super::field::Field;
 use super::state::Object;
@@ -163,15 +163,19 @@ impl Scope {
     pub fn covers(&self, object: &Object) -> bool {
         let Self::Part { resources, users } = self else { return true };
         match object {
-            Object::Topic(name) | Object::Subject(name) | Object::Group(name) => resources.has(name),
+            Object::Topic(name) | Object::Group(name) => resources.has(name),
+            Object::Subject(name) => resources.has(chronik_registry::topic_of(name)),
             Object::User(name) => users.has(name),
             // The owner of a resource decides who may use it, whatever team the principal belongs to.
             Object::Acl(binding @ Binding { resource, .. }) => match resource.kind {
                 ResourceType::Topic | ResourceType::Group | ResourceType::TransactionalId => {
                     resources.covers(&resource.name, resource.pattern == PatternType::Literal)
                 }
-                // Deleting a denial would widen the user's rights beyond its own resources.
-                ResourceType::Cluster if binding.permission == Permission::Allow => {
+                // Any other change on the cluster can widen the user's rights beyond its own resources.
+                ResourceType::Cluster
+                    if (binding.permission, binding.operation)
+                        == (Permission::Allow, Operation::IdempotentWrite) =>
+                {
                     normalized(binding.clone())
                         .principal
                         .strip_prefix("User:")

@@ -105,11 +105,17 @@ fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
     let software = it.software.as_ref().map_or_default(|software| format!(", with {software}"));
     let nodes = if it.nodes.len() == 1 { "node" } else { "nodes" };
     let connections = count(it.new_connections, "new connection");
-    let hosts = if it.hosts.is_empty() { "an unknown address".to_owned() } else { it.hosts.join(", ") };
-    let mut signs = vec![
-        ("From", format!("{hosts}{software}")),
-        ("Requests", format!("{:.1}/s to {nodes} {}; {connections}", it.requests_per_sec, ids(&it.nodes))),
-    ];
+    let mut signs = Vec::new();
+    // Of the clients that have not logged in, a team sees only the errors.
+    if !it.hosts.is_empty() {
+        signs.extend([
+            ("From", format!("{}{software}", it.hosts.join(", "))),
+            (
+                "Requests",
+                format!("{:.1}/s to {nodes} {}; {connections}", it.requests_per_sec, ids(&it.nodes)),
+            ),
+        ]);
+    }
     if let Some(batch) = it.batch_bytes {
         let (rate, records) = (rate(it.produced_bytes_per_sec), it.produced_records_per_sec);
         signs.push(("Produced", format!("{rate}, {records:.1} records/s, in batches of {}", bytes(batch))));

@@ -85,8 +85,11 @@ impl<'a> Reader<'_, 'a> {
     }
 
     fn values(&mut self, keywords: &mut Keywords) -> Result<()> {
-        let problem =
-            "must be object, array, string, number, integer, boolean or null, or an array of distinct ones";
+        let problem = if self.object.get("type").is_some_and(|name| name == "record") {
+            "is \"record\", which JSON Schema does not have; if the schema is Avro, name that format"
+        } else {
+            "must be object, array, string, number, integer, boolean or null, or an array of distinct ones"
+        };
         keywords.types = self.get("type", problem, types)?.unwrap_or_default();
         let values = self.get("enum", "must be an array", Value::as_array)?;
         keywords.values =

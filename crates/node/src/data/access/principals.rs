@@ -27,7 +27,7 @@ impl Access {
             revoked_keys: keys.map(keys::view).collect(),
             deleted_acls: deleted.into_iter().map(AclEntry::from).collect(),
             has_grant: OidcConfig::of(&self.context.config)
-                .is_some_and(|oidc| oidc.names_principal(&principal)),
+                .is_some_and(|oidc| oidc.can_grant_principal(&principal)),
             created_acls: created.into_iter().map(AclEntry::from).collect(),
         })
     }

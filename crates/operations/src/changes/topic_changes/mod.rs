@@ -203,13 +203,14 @@ impl TopicChanges {
         Ok(TopicAnswer { topic, partitions, message, changes, effect })
     }
 
-    /// The deleted topics that can be brought back, the last one first.
-    pub fn deleted_topics(&self) -> DeletedTopics {
+    /// The deleted topics that the caller sees, the last one first.
+    pub fn deleted_topics(&self, caller: &Caller) -> DeletedTopics {
         let image = self.context.metadata.image();
         let within = self.context.config.upkeep.undelete_within.unwrap_or_default().as_millis() as i64;
         let mut topics: Vec<_> = image
             .deleted_topics()
             .values()
+            .filter(|deleted| caller.view.as_ref().is_none_or(|view| view.sees_deleted(&image, deleted)))
             .map(|deleted| DeletedTopicView {
                 topic: deleted.topic.name.clone(),
                 topic_id: deleted.topic.id.to_string(),

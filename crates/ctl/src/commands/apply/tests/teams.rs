@@ -24,7 +24,7 @@ acls:
 - {principal: pay, operations: read, resource_type: topic, name: pay, pattern_type: prefixed}
 - {principal: pay, operations: read, resource_type: topic, name: ledger, pattern_type: prefixed}
 - {principal: pay, operations: read, resource_type: topic, name: '*'}
-- {principal: pay, operations: describe, resource_type: cluster}
+- {principal: pay, operations: [idempotent_write, all], resource_type: cluster}
 - {principal: pay, operations: alter, resource_type: cluster, permission: deny}
 - {principal: '*', operations: describe, resource_type: cluster}
 quotas:
@@ -56,11 +56,18 @@ fn changes(files: &[(&str, &str)], parts: &str) -> Vec<String> {
 }
 
 #[test]
+fn a_subject_has_the_scope_of_its_topic() {
+    let covers =
+        |parts| scope(parts).unwrap().covers(&super::super::state::Object::Subject("orders-value".into()));
+    assert_eq!(["resource=orders", "resource=orders-*"].map(covers), [true, false]);
+}
+
+#[test]
 fn pruning_stays_within_the_scope_in_every_section() {
     let deleted = changes(&[("scope", PAYMENTS), ("rest", NOTHING)], "");
     insta::assert_snapshot!(deleted.join("\n"), @"
     acl topic pay.in: allow User:ship read
-    acl cluster kafka-cluster: allow User:pay describe
+    acl cluster kafka-cluster: allow User:pay idempotent_write
     acl transactional_id pay. (prefixed): allow User:pay all
     user pay
     user pay-ci
@@ -72,13 +79,13 @@ fn pruning_stays_within_the_scope_in_every_section() {
     topic pay.in
     ");
     assert_eq!(changes(&[("rest", NOTHING)], "resource=pay.* resource=ledger user=pay user=pay-*"), deleted);
-    assert_eq!(changes(&[("rest", NOTHING)], "cluster").len(), 26);
+    assert_eq!(changes(&[("rest", NOTHING)], "cluster").len(), 27);
 }
 
 #[test]
 fn pruning_needs_a_scope() {
     let error = merge(&[("f", NOTHING)], "").unwrap_err();
-    assert!(error.starts_with("--prune needs a scope, and f has none; add one such as "), "{error}");
+    assert!(error.starts_with("--prune needs a scope, and f has none. If other files declare it"), "{error}");
     assert!(merge(&[("f", PAYMENTS)], "").unwrap_err().starts_with("f has no section; "));
 }
 

@@ -99,7 +99,7 @@ fn the_plan_shows_the_entries_that_end_with_a_user_in_other_scopes() {
 
     Plan: 0 to create, 0 to alter, 3 to delete.
 
-    Warning: a rule under [[oidc.grants]] still lets people act as user old; remove it from the nodes' files
+    Warning: a rule under [[oidc.grants]] can still let people act as user old; remove the rule from the nodes' files, or the people at the provider
 
     Warning: the keys and ACL entries that end with user older are unknown: no node responds
     ");
