@@ -151,13 +151,15 @@ def test_deleting_a_user_opens_no_resource(tmp_path):
         file = tmp_path / "leaver.yaml"
         scope = f"cluster_id: '{cluster.status()['cluster_id']}'\nscope: {{resources: [leaver.*]}}\n"
         file.write_text(scope + "acls: []")
-        assert "would open its resource" in text_of(admin, "apply", "-f", file, "--prune", "--yes", code=1)
+        assert "opens its resource" in text_of(admin, "apply", "-f", file, "--prune", "--yes", code=1)
         assert read(admin.bound("User:stranger"), "leaver.data") is None
         entry = "{principal: leaver, operations: all, resource_type: topic, name: leaver., pattern_type: prefixed}"
         file.write_text(scope + f"acls: [{entry}]")
-        assert "has no effect until" in text_of(admin, "apply", "-f", file, "--yes")
+        assert "a denial overrides" in text_of(admin, "apply", "-f", file, "--yes")
         text_of(admin, "apply", "-f", file, "--prune", "--yes")
         assert read(admin.bound("User:leaver"), "leaver.data") == []
+        assert "opens its resource" in text_of(admin, "acl", "delete", "--principal", "User:leaver", "--dry-run")
+        assert "is open to all" in text_of(admin, "acl", "list")
 
 
 def test_the_check_of_a_deletion_includes_the_right_on_the_cluster(admin):
@@ -279,7 +281,7 @@ def test_a_denial_by_id_does_not_reveal_the_name_of_the_topic(admin):
         connection.ask("Produce", 13, acks=1, topic_data=[{"topic_id": topic_id, "partition_data": [{"index": 0}]}])
         until(lambda: "write on topic merger.plans" in admin.send("GET", "clients").text, "the administrator sees the denials")
         seen = [team.send("GET", path).text for path in ("clients", "audit")]
-    assert "typed.name" in seen[0] and "merger" not in "".join(seen)
+    assert "typed.name" in seen[0] and "write on topic (hidden)" in seen[0] and "merger" not in "".join(seen)
 
 
 class Tenants:

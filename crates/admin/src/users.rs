@@ -16,6 +16,7 @@ use crate::audit::{Audited, ChangeCall, Trace};
 use crate::bound::users::require_password_change;
 use crate::parameters::Name;
 use crate::route::Route;
+use crate::v1::Query;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -30,7 +31,10 @@ pub(super) fn routes() -> Vec<Route> {
             audit.record(call.access.change_password(user, request)).await.map(shown_once)
         }),
         Route::change(&DELETE_USER, delete),
-        Route::read(&USER_DELETION, async |call, Name(user)| Ok(call.access.user_deletion(&user).await?)),
+        Route::read(&USER_DELETION, async |call, Name(user)| {
+            Query::declared(&call)?;
+            Ok(call.access.user_deletion(&user).await?)
+        }),
         Route::read(&OWN_ACCESS, async |call, ()| {
             Ok(call.caller.view.as_ref().map_or_default(|view| call.access.own_access(view)))
         }),

@@ -54,6 +54,9 @@ change_requests!(CreateAclsRequest, DeleteAclsRequest);
 pub struct Acls {
     /// Whether ACLs are enforced: `acl.enabled` of the responding node. If not, all operations are allowed.
     pub applied: bool,
+    /// Whether a resource without entries is open to all: the responding node's `acl.allow_everyone_if_no_acl_found`.
+    #[serde(default)]
+    pub allow_everyone_if_no_acl_found: bool,
     /// Principals that bypass ACLs.
     #[serde(default)]
     pub super_users: Vec<String>,

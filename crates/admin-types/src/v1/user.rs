@@ -146,6 +146,9 @@ pub struct OwnAccess {
     pub acls: Vec<AclEntry>,
     /// The quotas for its user, and the defaults for users and client ids.
     pub quotas: Vec<QuotaView>,
+    /// Whether a resource without entries is open to all: the responding node's `acl.allow_everyone_if_no_acl_found`.
+    #[serde(default)]
+    pub allow_everyone_if_no_acl_found: bool,
 }
 
 /// `POST /admin/v1/users`.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::routing::get;
+use chronik_admin_types::v1::MAX_HEAD;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -49,7 +50,7 @@ impl Served {
 #[tokio::test]
 async fn an_endless_head_is_refused() {
     let served = Served::start(GENEROUS).await;
-    let request = format!("GET / HTTP/1.1\r\nhost: x\r\nx: {}\r\n\r\n", "a".repeat(100_000));
+    let request = format!("GET / HTTP/1.1\r\nhost: x\r\nx: {}\r\n\r\n", "a".repeat(4 * MAX_HEAD));
     assert!([None, Some(431)].contains(&served.status(request.as_bytes()).await));
     assert_eq!(served.status(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03 TLS \r\n\r\n").await, Some(400));
     assert_eq!(served.status(GET).await, Some(200));

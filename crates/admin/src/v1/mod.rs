@@ -23,6 +23,7 @@ mod usage;
 pub(super) use observe::{Dashboards, Endless};
 pub(super) use schema::subject_object;
 
+pub(crate) use self::observe::query::Query;
 use super::route::Route;
 
 pub(super) fn routes() -> Vec<Route> {

@@ -2,6 +2,7 @@
 //!
 //! Must never: import a command.
 
+pub(crate) mod acl_effects;
 pub(crate) mod acl_pages;
 pub(crate) mod bulk;
 pub(crate) mod call;

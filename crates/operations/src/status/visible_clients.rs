@@ -15,7 +15,7 @@ pub(super) fn own_clients(view: &AclView, report: &mut Report) {
         if client.key.principal.is_some() {
             let is_own = view.is_own_client(client.key.principal.as_deref());
             if is_own {
-                drop_hidden_topics(view, &mut client.activity);
+                hide_topics(view, &mut client.activity);
             }
             return is_own;
         }
@@ -27,11 +27,13 @@ pub(super) fn own_clients(view: &AclView, report: &mut Report) {
     });
 }
 
-/// Drops the denials of hidden topics whose names the client may not know.
-fn drop_hidden_topics(view: &AclView, Activity { denials, errors, .. }: &mut Activity) {
+/// Removes the names of hidden topics that the client may know only by their ids.
+fn hide_topics(view: &AclView, Activity { denials, errors, .. }: &mut Activity) {
     let named: BTreeSet<_> = denials.iter().filter(|it| it.is_named).map(|it| it.name.clone()).collect();
     let is_known = |name: &str| name.is_empty() || named.contains(name) || view.sees_topic(name);
-    denials.retain(|it| is_known(&it.name));
+    for denial in denials.iter_mut().filter(|it| !it.is_named && !view.sees_topic(&it.name)) {
+        HIDDEN_NAME.clone_into(&mut denial.name);
+    }
     errors.retain(|it| it.error() != TopicAuthorizationFailed || is_known(&it.resource));
 }
 

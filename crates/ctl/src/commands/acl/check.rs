@@ -104,10 +104,14 @@ impl CheckArgs {
             let (mut decision, mut is_by_cluster) = (decide(entry.resource_type, &entry.name).await?, false);
             if (entry.operation, entry.resource_type) == (Operation::Delete, ResourceType::Topic)
                 && matches!(decision.reason, AclReason::NoAllowAcl | AclReason::DenyAcl)
-                && let on_cluster = decide(ResourceType::Cluster, CLUSTER_NAME).await?
-                && on_cluster.allowed
             {
-                (decision, is_by_cluster) = (on_cluster, true);
+                let mut on_cluster = decide(ResourceType::Cluster, CLUSTER_NAME).await?;
+                if on_cluster.allowed {
+                    (decision, is_by_cluster) = (on_cluster, true);
+                } else {
+                    on_cluster.other_hosts.retain(|host| !decision.other_hosts.contains(host));
+                    decision.other_hosts.extend(on_cluster.other_hosts);
+                }
             }
             for remedy in remedies(&entry, &decision) {
                 let command = call.command(&remedy.to_string());

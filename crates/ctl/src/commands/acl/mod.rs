@@ -162,7 +162,14 @@ impl ListArgs {
                 own_access::note(call, &own, "entries");
                 own.acls.retain(|entry| self.principal.as_ref().is_none_or(|it| *it == entry.principal));
                 let count = own.acls.len() as u64;
-                Acls { applied: true, super_users: Vec::new(), acls: own.acls, count, next_cursor: None }
+                Acls {
+                    applied: true,
+                    allow_everyone_if_no_acl_found: own.allow_everyone_if_no_acl_found,
+                    super_users: Vec::new(),
+                    acls: own.acls,
+                    count,
+                    next_cursor: None,
+                }
             }
             all => all?,
         };
@@ -243,6 +250,8 @@ impl DeleteArgs {
             &DependantsRequest { delete_acls: selected.acls.clone(), ..DependantsRequest::default() },
         )
         .await;
+        let opened = remaining::opened(&client, &selected.acls).await;
+        let remaining = [&*opened, &remaining].concat();
         if *dry_run {
             rule_warnings::print(call, remaining);
             return planned(call, "AclsSelected", &selected, "To be deleted", Some(&affected));
@@ -251,6 +260,9 @@ impl DeleteArgs {
             [entry] => format!("delete \"{entry}\""),
             entries => format!("delete {} access control entries", entries.len()),
         };
+        if call.decides(&self.change) {
+            rule_warnings::print(call, opened);
+        }
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         request.dry_run = false;
         let deleted = client.send(&DELETE_ACLS, [], &request).await?;
@@ -290,6 +302,9 @@ fn listed(acls: &Acls, sort: Option<Sort>, width: Option<u16>) -> String {
     let mut out = String::new();
     if acls.applied {
         line(&mut out, format_args!("Clients may only do what is listed."));
+        if acls.allow_everyone_if_no_acl_found {
+            line(&mut out, format_args!("The exception: a resource that no entry covers is open to all."));
+        }
         if !acls.super_users.is_empty() {
             line(
                 &mut out,
@@ -375,6 +390,7 @@ mod tests {
         ];
         let mut acls = Acls {
             applied: true,
+            allow_everyone_if_no_acl_found: false,
             super_users: vec!["User:admin".into()],
             acls: entries.to_vec(),
             count: 12_000,

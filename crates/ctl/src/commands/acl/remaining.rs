@@ -1,13 +1,16 @@
 //! Finds the entries that `acl delete` leaves although they apply to the same requests: those with the other permission,
-//! for an operation that implies the given one, for all hosts or principals, or for a wider set of names.
+//! for an operation that implies the given one, for all hosts or principals, or for a wider set of names. Also finds
+//! the resources that have none left.
 
 use std::collections::{BTreeMap, HashSet};
 
 use chronik_acl::{Authorizer, Binding, Operation, Settings, Who};
 use chronik_admin_types::v1::{AclEntry, AclFilter, AclPattern};
 use chronik_common::admin::AdminClient;
+use chronik_common::admin::command::CommandError;
 use chronik_metadata::CLUSTER_HISTORY;
 
+use crate::support::acl_effects::{self, AclChanges};
 use crate::support::acl_pages;
 use crate::support::records::cause;
 use crate::support::table::word;
@@ -38,6 +41,21 @@ pub(super) async fn warnings(
         );
     }
     warnings
+}
+
+/// Returns a warning for each resource that is open to all without the `selected` entries.
+pub(super) async fn opened(client: &AdminClient, selected: &[AclEntry]) -> Vec<String> {
+    let warnings = async {
+        if !acl_effects::allows_everyone(client).await? {
+            return Ok::<_, CommandError>(Vec::new());
+        }
+        let found = acl_pages::read(client, &[]).await?.acls.into_iter().map(Binding::from).collect();
+        let deleted = selected.iter().cloned().map(Binding::from).collect();
+        Ok(AclChanges { created: Vec::new(), deleted }.opened(&found))
+    };
+    warnings
+        .await
+        .unwrap_or_else(|error| vec![format!("it is unknown whether this opens a resource: {error}")])
 }
 
 /// Selects all entries that apply to the filter's resource, or without one, those of its principal.

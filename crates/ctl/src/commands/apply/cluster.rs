@@ -110,24 +110,13 @@ pub(super) async fn streams_applications(
     is_complete.then(|| list.affected.into_iter().filter(is_application).map(|it| it.name).collect())
 }
 
-/// Whether a resource without ACLs is open to all. Every decision of a node says so.
-pub(super) async fn allows_everyone(client: &AdminClient) -> Result<bool, AdminError> {
-    let query = [
-        ("principal", "User:ANONYMOUS".to_owned()),
-        ("operation", "describe".to_owned()),
-        ("resource_type", "cluster".to_owned()),
-        ("name", chronik_acl::CLUSTER_NAME.to_owned()),
-    ];
-    Ok(client.fetch(&CHECK_ACLS, [], &query).await?.allow_everyone_if_no_acl_found)
-}
-
 /// Returns the further effects of deleting each user, or why they are unknown.
 pub(super) async fn user_deletions(
     client: &AdminClient,
     names: Vec<String>,
 ) -> BTreeMap<String, Result<UserDeletion, String>> {
     let preview = async |name: String| {
-        let effects = match client.fetch(&USER_DELETION, [&name], &[]).await {
+        let effects = match client.fetch_current(&USER_DELETION, [&name], &[]).await {
             // A node of version 2.6 lacks the route, and deletes only the password.
             Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
             response => response.map_err(|error| error.to_string()),

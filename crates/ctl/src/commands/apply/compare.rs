@@ -8,12 +8,11 @@ use chronik_common::admin::command::CommandError;
 use chronik_metadata::SCHEMAS;
 use chronik_util::screen::visible;
 
-use super::acl_effects::AclChanges;
 use super::change::Phase;
 use super::desired::Desired;
 use super::plan::{self, Plan};
 use super::{cluster, deleted_users, schemas};
-use crate::support::dependants;
+use crate::support::{acl_effects, dependants};
 
 /// `named_id` is the value of `--cluster-id`. If the plan `is_applied`, the nodes also check the rights to its schemas.
 pub(super) async fn plan(
@@ -36,11 +35,13 @@ pub(super) async fn plan(
     if plan.created(Phase::CreateTopics).iter().any(|name| name == SCHEMAS) && client.has_registry().await? {
         plan.skip_registry_topic(desired);
     }
-    if let Some(found) = &state.acls {
-        let changes = AclChanges::of(&plan);
-        plan.warnings.extend(changes.overridden(found));
-        if changes.has_deletions() && cluster::allows_everyone(client).await? {
-            plan.blockers.extend(changes.opened(found));
+    if let (Some(wanted), Some(found)) = (&desired.state.acls, &state.acls) {
+        let changes = plan.acl_changes();
+        plan.warnings.extend(changes.overridden(found, wanted));
+        if !changes.deleted.is_empty() && acl_effects::allows_everyone(client).await? {
+            let remedy = "list an entry for that resource, or open it with chronikctl acl delete";
+            plan.blockers
+                .extend(changes.opened(found).into_iter().map(|effect| format!("{effect}; {remedy}")));
         }
     }
     let users = deleted_users::names(&plan);

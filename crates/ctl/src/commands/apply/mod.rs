@@ -7,7 +7,6 @@
 //! Must never: apply a file to a cluster with another id; apply a part of a plan that has a blocker; return an error in
 //! place of the result once a change was sent, because the result holds the generated passwords.
 
-mod acl_effects;
 mod change;
 mod cluster;
 mod compare;

@@ -102,9 +102,18 @@ fn reject_outsiders(document: &Document, declared: Declared<'_>) -> Result<(), S
     let Some((object, place)) = document.objects.iter().find(|(object, _)| !declared.0.covers(object)) else {
         return Ok(());
     };
-    let owner = if matches!(object, Object::Acl(_)) { "its resource's owner" } else { "its owner" };
-    Err(place.error(format!(
-        "{object} is outside the scope of {}; move it to the files of {owner}, or widen the scope",
-        origin(declared)
-    )))
+    let remedy = match object {
+        Object::Acl(acl) if acl.resource.kind == chronik_acl::ResourceType::Cluster => {
+            "move it to files with \"scope: cluster\"".to_owned()
+        }
+        Object::Acl(_) => "move it to the files of its resource's owner, or widen the scope".to_owned(),
+        Object::Subject(name) => {
+            format!(
+                "move it to the files of its owner, or add {} to the scope",
+                chronik_registry::topic_of(name)
+            )
+        }
+        _ => "move it to the files of its owner, or widen the scope".to_owned(),
+    };
+    Err(place.error(format!("{object} is outside the scope of {}; {remedy}", origin(declared))))
 }

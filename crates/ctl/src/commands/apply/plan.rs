@@ -20,6 +20,7 @@ use super::change::{Action, Change, Phase, Step, Updates};
 use super::desired::Desired;
 use super::schemas;
 use super::state::{Object, PasswordSource, State, Topic};
+use crate::support::acl_effects::AclChanges;
 use crate::support::rule_warnings::normalized;
 use crate::support::schemas::violation;
 
@@ -188,6 +189,18 @@ impl Plan {
     pub fn created(&self, phase: Phase) -> Vec<String> {
         let creations = self.changes.iter().filter(|it| it.phase() == phase && it.action == Action::Create);
         creations.map(|change| change.name.clone()).collect()
+    }
+
+    pub fn acl_changes(&self) -> AclChanges {
+        let mut changes = AclChanges::default();
+        for change in &self.changes {
+            match &change.step {
+                Step::CreateAcl(acl) => changes.created.push(acl.clone()),
+                Step::DeleteAcl(acl) => changes.deleted.extend([acl.clone()]),
+                _ => {}
+            }
+        }
+        changes
     }
 
     /// Replaces the creations of these objects by blockers with these reasons.

@@ -358,7 +358,14 @@ async fn a_truncated_acl_list_is_read_in_parts() {
             let mut acls: Vec<_> = stored.iter().cloned().map(AclEntry::from).filter(matches).collect();
             let count = acls.len() as u64;
             acls.truncate(limit);
-            Ok(Acls { applied: true, super_users: Vec::new(), acls, count, next_cursor: None })
+            Ok(Acls {
+                applied: true,
+                allow_everyone_if_no_acl_found: false,
+                super_users: Vec::new(),
+                acls,
+                count,
+                next_cursor: None,
+            })
         })
         .await
     };

@@ -107,9 +107,10 @@ fn signs(it: &ClientVitals) -> Vec<(&'static str, String)> {
     let connections = count(it.new_connections, "new connection");
     let mut signs = Vec::new();
     // Of the clients that have not logged in, a team sees only the errors.
-    if !it.hosts.is_empty() {
+    if !it.hosts.is_empty() || it.software.is_some() || it.requests_per_sec > 0.0 {
+        let hosts = if it.hosts.is_empty() { "an unknown address".to_owned() } else { it.hosts.join(", ") };
         signs.extend([
-            ("From", format!("{}{software}", it.hosts.join(", "))),
+            ("From", format!("{hosts}{software}")),
             (
                 "Requests",
                 format!("{:.1}/s to {nodes} {}; {connections}", it.requests_per_sec, ids(&it.nodes)),

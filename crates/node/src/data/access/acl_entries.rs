@@ -31,6 +31,9 @@ impl Access {
         let settings = self.acl_settings();
         Acls {
             applied: settings.is_some(),
+            allow_everyone_if_no_acl_found: settings
+                .as_ref()
+                .is_some_and(|it| it.allow_everyone_if_no_acl_found),
             super_users: settings
                 .map_or_else(Vec::new, |settings| settings.super_users.into_iter().collect()),
             next_cursor: acls.last().filter(|_| start + acls.len() < selected.len()).map(AclEntry::cursor),

@@ -51,6 +51,7 @@ impl Access {
         OwnAccess {
             principal: Some(principal.to_owned()),
             user: self.user(view.user()).ok(),
+            allow_everyone_if_no_acl_found: self.context.live_config.get().acl.allow_everyone_if_no_acl_found,
             acls: BTreeSet::from_iter(acls).into_iter().map(AclEntry::from).collect(),
             quotas: self.list_quotas().into_iter().filter(applies).collect(),
         }
@@ -58,7 +59,8 @@ impl Access {
 }
 
 /// Returns the principal's allowing entries. If a resource without entries `opens`, it also returns a denial for each
-/// pattern that has no other entry.
+/// pattern that has no lasting entry. Another user's allowing entry does not count: that user can be deleted at the same
+/// time.
 fn without_rights<'a>(
     all: impl Iterator<Item = &'a Binding>,
     principal: &str,
@@ -66,7 +68,9 @@ fn without_rights<'a>(
 ) -> (Vec<Binding>, Vec<Binding>) {
     let (own, others): (Vec<_>, Vec<_>) =
         all.partition(|it| it.principal == principal && it.permission == Permission::Allow);
-    let mut named: BTreeSet<_> = others.iter().filter(|_| opens).map(|it| &it.resource).collect();
+    let is_lasting = |it: &Binding| it.permission == Permission::Deny || it.principal == EVERY_PRINCIPAL;
+    let mut named: BTreeSet<_> =
+        others.iter().filter(|it| opens && is_lasting(it)).map(|it| &it.resource).collect();
     let denials = own.iter().filter(|it| opens && named.insert(&it.resource)).map(|it| Binding {
         resource: it.resource.clone(),
         principal: principal.to_owned(),
@@ -94,6 +98,13 @@ mod tests {
             operation: Operation::Read,
             permission,
         }
+    }
+
+    #[test]
+    fn two_concurrent_deletions_leave_a_shared_resource_closed() {
+        let before = ["one", "two"].map(|user| entry(user, Permission::Allow, "a"));
+        let denials = ["User:one", "User:two"].map(|it| without_rights(before.iter(), it, true).1);
+        assert!(denials.iter().flatten().any(|it| it.resource == before[0].resource));
     }
 
     #[test]
