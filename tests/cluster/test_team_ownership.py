@@ -270,8 +270,17 @@ def test_a_denial_does_not_name_a_hidden_dead_letter_topic(admin):
     assert denial.status == 403 and "dlq.hidden" not in denial.text
 
 
-def test_a_denial_by_id_does_not_reveal_the_name_of_the_topic(admin):
+@pytest.fixture(params=[False, True])
+def closed_or_open(request):
+    with running(allow_everyone_if_no_acl_found=request.param) as cluster:
+        yield Caller(cluster.nodes[0])
+
+
+def test_a_denial_by_id_does_not_reveal_the_name_of_the_topic(closed_or_open):
+    admin = closed_or_open
     team, password = onboard(admin, "guesser")
+    grant(admin, "owner", "merger.", "typed.")
+    grant(admin, "owner", "kafka-cluster", kind="cluster")
     admin.must("POST", "topics", {"topic": "merger.plans", "partitions": 1})
     topic_id = uuid.UUID(admin.get("topics/merger.plans")["topic_id"])
     with messages.Connection(admin.node.at(security.LOGIN)) as connection:

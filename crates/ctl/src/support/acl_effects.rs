@@ -45,7 +45,10 @@ impl AclChanges {
         let grants = wanted.iter().filter(|it| it.permission == Permission::Allow && is_overridden(it));
         grants
             .map(|it| {
-                format!("a denial overrides \"{}\"; see chronikctl acl check", AclEntry::from(it.clone()))
+                format!(
+                    "a denial overrides \"{}\"; to find it, run chronikctl acl list",
+                    AclEntry::from(it.clone())
+                )
             })
             .collect()
     }

@@ -1,7 +1,7 @@
 //! Diagnoses the operations that ACLs or the role of an API key have denied, and still deny.
 
 use chronik_acl::{Operation, ResourceType, Who, host_text};
-use chronik_admin_types::v1::{Diagnosis, streams_application_ids};
+use chronik_admin_types::v1::{Diagnosis, HIDDEN_NAME, streams_application_ids};
 use chronik_vitals::{Denial, MAX_TEXT, stem};
 use kafka_protocol::messages::ApiKey;
 
@@ -22,6 +22,12 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut To
                 remedy,
                 None,
             ));
+            continue;
+        }
+        // The caller may not even describe this topic, so the denial still holds.
+        if *kind == ResourceType::Topic && name == HIDDEN_NAME {
+            let remedy = "The client has requested the topic by its id. An administrator can see its name.";
+            diagnoses.push(diagnosis("missing_acl", format!("{denied}."), remedy, None));
             continue;
         }
         let Some(authorizer) = evidence.authorizer else { continue };
