@@ -289,8 +289,9 @@ def test_a_denial_by_id_does_not_reveal_the_name_of_the_topic(closed_or_open):
         connection.ask("Fetch", 13, topics=[{"topic_id": topic_id, "partitions": [{"partition": 0}]}])
         connection.ask("Produce", 13, acks=1, topic_data=[{"topic_id": topic_id, "partition_data": [{"index": 0}]}])
         until(lambda: "write on topic merger.plans" in admin.send("GET", "clients").text, "the administrator sees the denials")
-        seen = [team.send("GET", path).text for path in ("clients", "audit")]
-    assert "typed.name" in seen[0] and "write on topic (hidden)" in seen[0] and "merger" not in "".join(seen)
+        clients = json.dumps(team.get("clients"))
+    assert "typed.name" in clients and "on topic (hidden)" in clients and "merger" not in clients, clients
+    assert "merger" not in json.dumps(admin.bound("User:guesser").get("audit"))
 
 
 class Tenants:
