@@ -7,8 +7,15 @@ use chronik_log::{Marker, NewMarker, Outcome, ProducerEpoch};
 use super::*;
 
 impl Node {
-    /// Keeps the WAL's writer busy until the result is dropped, so that no proposal ends. The group must have
-    /// got a record: otherwise it may be quiescing, which waits for the disk too.
+    /// Starts a node whose group stays awake. After an election timeout, a group can change its phase, and new proposals
+    /// then wait for the disk.
+    async fn start_awake() -> Self {
+        let options = Options { queue_bytes: 1 << 20, ..Options::with_file_size(LARGE_FILES) };
+        let timing = Timing { election: Duration::from_mins(10), ..TIMING };
+        Self::open_with_timing(tempfile::tempdir().unwrap(), options, timing).await
+    }
+
+    /// Keeps the WAL's writer busy until the result is dropped, so that no proposal ends.
     async fn hold_disk(&self) -> Sender<()> {
         let ((release, released), (holds, is_held)) = (channel(), tokio::sync::oneshot::channel());
         let hold = move |_| {
@@ -29,7 +36,7 @@ impl Node {
 
 #[tokio::test]
 async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_response_does() {
-    let node = Node::start().await;
+    let node = Node::start_awake().await;
     // The first idempotent batch of a partition waits for a control entry.
     assert_eq!(node.append(&sequenced(1, 0, 0, 1)).await, Ok(0));
     let disk = node.hold_disk().await;
@@ -46,7 +53,7 @@ async fn a_proposal_does_not_wait_for_the_one_before_it_and_its_response_does() 
 
 #[tokio::test]
 async fn a_batch_that_is_in_flight_already_gets_its_offset_once_it_is_committed() {
-    let node = Node::start().await;
+    let node = Node::start_awake().await;
     assert_eq!(node.append(&sequenced(1, 0, 0, 5)).await, Ok(0));
     let disk = node.hold_disk().await;
     let first = node.queue(&sequenced(9, 0, 0, 2));
@@ -67,7 +74,7 @@ async fn a_batch_that_is_in_flight_already_gets_its_offset_once_it_is_committed(
 
 #[tokio::test]
 async fn a_marker_that_is_in_flight_counts_for_later_rounds() {
-    let node = Node::start().await;
+    let node = Node::start_awake().await;
     let marker = Marker {
         producer: ProducerEpoch { id: 9, epoch: 0 },
         outcome: Outcome::Abort,

@@ -91,17 +91,21 @@ impl Node {
     }
 
     async fn open_with(dir: TempDir, options: Options) -> Self {
+        Self::open_with_timing(dir, options, TIMING).await
+    }
+
+    async fn open_with_timing(dir: TempDir, options: Options, timing: Timing) -> Self {
         let file_size = options.file_size;
         let (wal, recovered) = Wal::open(dir.path(), options).unwrap();
         assert!(recovered.corruptions.is_empty());
         let had_checkpoint = recovered.app_states.contains_key(&GROUP);
         let runtimes = Runtimes::current(1);
-        let liveness = Liveness::new(1, TIMING, &runtimes);
+        let liveness = Liveness::new(1, timing, &runtimes);
         let events = Arc::new(liveness.clone());
         let peers = Peers::new(1, "test".into(), Uuid::nil(), Dialer::default(), events, &runtimes);
         let checkpoints = recovered.app_states;
         let groups =
-            Groups::new(wal.clone(), peers.clone(), liveness.clone(), TIMING, &runtimes, checkpoints)
+            Groups::new(wal.clone(), peers.clone(), liveness.clone(), timing, &runtimes, checkpoints)
                 .unwrap();
         let partition = lone_partition();
         let me = RaftNodeId::new(1, 1);
