@@ -242,6 +242,9 @@ def test_a_team_rotates_its_password_only_with_a_key_that_gains_nothing_by_it(ad
     assert AdminClient(client_of(admin, "rotor", done.stdout.strip())).list_topics(timeout=SECONDS).brokers
     grant(admin, "rotor", "kafka-cluster", kind="cluster", operation="alter", host="10.0.0.1")
     assert team.send("PUT", "users/rotor/password", {}).status == 403
+    replicator, _ = onboard(admin, "replicator")
+    grant(admin, "replicator", "kafka-cluster", kind="cluster", operation="cluster_action")
+    assert replicator.send("PUT", "users/replicator/password", {}).status == 403
 
 
 def test_a_team_diagnoses_its_failed_logins_beside_those_of_another(admin):

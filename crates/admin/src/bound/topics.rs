@@ -53,18 +53,17 @@ pub(crate) fn require_undeletion(
     request: &UndeleteTopicRequest,
 ) -> Result<(), ApiError> {
     let caller = &call.caller;
-    if caller.view.is_none() {
-        return Ok(());
-    }
+    let Some(view) = &caller.view else { return Ok(()) };
     if request.records {
         return Ok(caller.require(Delete, Topic, name_or_id)?);
     }
     let mut topic = name_or_id.to_owned();
     if let Ok(id) = name_or_id.parse::<Uuid>() {
-        let (deleted, id) = (call.topic_changes.deleted_topics(caller).topics, id.to_string());
+        // A hidden topic can have this text as its name, and the undeletion would take that one.
+        let (deleted, id) = (call.topic_changes.deleted_topics(&Caller::node()).topics, id.to_string());
         let named = deleted.iter().find(|it| it.topic == name_or_id);
         let found = named.or_else(|| deleted.iter().find(|it| it.topic_id == id));
-        let Some(found) = found else {
+        let Some(found) = found.filter(|it| view.sees_topic(&it.topic)) else {
             let detail = format!("there is no deleted topic '{name_or_id}' to undelete");
             let hint = "see chronikctl topic list --deleted";
             return Err(Problem::new(404, UnknownTopic, "Not found", detail, hint).into());

@@ -71,7 +71,7 @@ fn no_rule_admits_to_keys_or_links_or_leaves_names_unfiltered() {
         if resources.iter().any(|it| matches!(it, Resource::Key(_) | Resource::Link(_))) {
             // These two omit the links, or only count them.
             let is_filtered = ["/metrics", "/admin/v1/dependants"].contains(&path);
-            // Whoever may delete a user also ends its bound keys, but cannot create or use any.
+            // A caller that may delete a user also ends its bound keys, but cannot create or use any.
             let deletes_user = ["/admin/v1/users/{user}", "/admin/v1/users/{user}/deletion"].contains(&path)
                 && acl_rule == AclRule::Cluster(chronik_acl::Operation::Alter);
             assert!(acl_rule == AclRule::Denied || is_filtered || deletes_user, "{path}");

@@ -8,7 +8,7 @@ use chronik_acl::Permission;
 use chronik_admin_types::ErrorCode::UnknownUser;
 use chronik_admin_types::v1::{
     CREATE_USER, CreateUserRequest, DELETE_USER, DeleteUserRequest, DependantsRequest, LIST_ACLS, LIST_USERS,
-    NewPassword, SET_PASSWORD, SetPasswordRequest, USER_DELETION, USER_USAGE, UserDeletion, UserView,
+    NewPassword, SET_PASSWORD, SetPasswordRequest, USER_USAGE, UserDeletion, UserView,
 };
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError};
@@ -26,7 +26,7 @@ use crate::support::preview::{validated, validated_with};
 use crate::support::table::{Column, facts, known, prose, render, text};
 use crate::support::time;
 use crate::support::usage::{ANY_USE, LastUses, OLD_PASSWORD};
-use crate::support::user_rules::{UserRules, render_effects};
+use crate::support::user_rules::{UserRules, effects_of_deletion, render_effects};
 use crate::support::{own_access, undo};
 
 /// The subcommands for users.
@@ -280,14 +280,6 @@ async fn warn_of_denials(call: &Call<'_>, client: &AdminClient, user: &str) {
     if listed.acls.iter().any(|it| it.permission == Permission::Deny && it.principal == principal) {
         let list = call.command(&CommandLine::new("acl list").option("--principal", &principal).to_string());
         call.note(&format!("Warning: denials already name this user, and no grant overrides them: {list}"));
-    }
-}
-
-async fn effects_of_deletion(client: &AdminClient, user: &str) -> Result<UserDeletion, AdminError> {
-    match client.fetch_current(&USER_DELETION, [user], &[]).await {
-        // A node of version 2.6 lacks the route, and deletes only the credentials.
-        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
-        response => response,
     }
 }
 

@@ -1,7 +1,9 @@
 //! The keys and ACL entries that end with a user, and the rules that outlive it.
 
 use chronik_acl::Permission;
-use chronik_admin_types::v1::{AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, UserDeletion, quota_entity_text};
+use chronik_admin_types::v1::{
+    AclEntry, LIST_ACLS, LIST_QUOTAS, QuotaView, USER_DELETION, UserDeletion, quota_entity_text,
+};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line, paragraph};
@@ -12,13 +14,25 @@ use super::call::Call;
 /// The most keys or entries that are shown in one list.
 const MAX_SHOWN: usize = 20;
 
+/// Returns what a deletion of the user would change besides its credentials.
+pub(crate) async fn effects_of_deletion(
+    client: &AdminClient,
+    user: &str,
+) -> Result<UserDeletion, AdminError> {
+    match client.fetch_current(&USER_DELETION, [user], &[]).await {
+        // A node of version 2.6 lacks the route, and deletes only the credentials.
+        Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
+        response => response,
+    }
+}
+
 /// Names the effects of a deletion. Empty if there are none.
 pub(crate) fn render_effects(effects: &UserDeletion, width: Option<u16>) -> String {
     let entries = |all: &[AclEntry]| all.iter().map(ToString::to_string).collect::<Vec<_>>();
     let keys = effects.revoked_keys.iter().map(|key| format!("{} ({})", key.id, key.name)).collect();
     let mut out = String::new();
     for (heading, lines) in [
-        ("These keys are revoked with it, for good:", keys),
+        ("These keys are permanently revoked with it:", keys),
         ("These ACL entries are deleted with it; undo can restore them:", entries(&effects.deleted_acls)),
         ("These denials keep its resources from becoming open to all:", entries(&effects.created_acls)),
     ] {

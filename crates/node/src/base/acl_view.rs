@@ -99,11 +99,13 @@ impl AclView {
 
     /// Whether the principal may do anything on the cluster that needs the role `admin` or an unbound key, from any host.
     pub fn administers_cluster(&self) -> bool {
-        [Operation::Alter, Operation::AlterConfigs, Operation::Describe].into_iter().any(|operation| {
-            let (who, kind) = (self.who(), ResourceType::Cluster);
-            self.may_on_cluster(operation)
-                || self.authorizer.allowed_host(&who, operation, kind, CLUSTER_NAME).is_some()
-        })
+        [Operation::Alter, Operation::AlterConfigs, Operation::ClusterAction, Operation::Describe]
+            .into_iter()
+            .any(|operation| {
+                let (who, kind) = (self.who(), ResourceType::Cluster);
+                self.may_on_cluster(operation)
+                    || self.authorizer.allowed_host(&who, operation, kind, CLUSTER_NAME).is_some()
+            })
     }
 
     /// Whether the caller may describe the topic.

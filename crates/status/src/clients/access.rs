@@ -26,7 +26,8 @@ pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>, topics: &mut To
         }
         // The caller may not even describe this topic, so the denial still holds.
         if *kind == ResourceType::Topic && name == HIDDEN_NAME {
-            let remedy = "The client has requested the topic by its id. An administrator can see its name.";
+            let remedy =
+                "Ask an administrator, who can see the topic's name. The client may know only its id.";
             diagnoses.push(diagnosis("missing_acl", format!("{denied}."), remedy, None));
             continue;
         }

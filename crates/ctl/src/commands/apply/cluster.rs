@@ -10,7 +10,7 @@ use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     Acls, CHECK_ACLS, CHECK_SCHEMAS, CheckSchemasRequest, DESCRIBE_TOPIC, Dependant, DependantKind,
     DependantsRequest, GROUP_CONFIGS, LIST_QUOTAS, LIST_USERS, SchemaProposal, SchemaVerdict, SchemaVersion,
-    TOPIC_CONFIGS, TopicDefinition, USER_DELETION, UserDeletion,
+    TOPIC_CONFIGS, TopicDefinition, UserDeletion,
 };
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -20,7 +20,7 @@ use strum::VariantArray;
 
 use super::state::{Object, Section, State, Topic};
 use crate::support::table::word;
-use crate::support::{acl_pages, dependants, schemas as registry};
+use crate::support::{acl_pages, dependants, schemas as registry, user_rules};
 
 /// How many requests are in flight at once. A node accepts 128 admin connections.
 pub(super) const IN_FLIGHT: usize = 32;
@@ -116,11 +116,7 @@ pub(super) async fn user_deletions(
     names: Vec<String>,
 ) -> BTreeMap<String, Result<UserDeletion, String>> {
     let preview = async |name: String| {
-        let effects = match client.fetch_current(&USER_DELETION, [&name], &[]).await {
-            // A node of version 2.6 lacks the route, and deletes only the password.
-            Err(AdminError::Refused { problem, .. }) if problem.status == 404 => Ok(UserDeletion::default()),
-            response => response.map_err(|error| error.to_string()),
-        };
+        let effects = user_rules::effects_of_deletion(client, &name).await.map_err(|error| error.to_string());
         (name, effects)
     };
     stream::iter(names).map(preview).buffer_unordered(IN_FLIGHT).collect().await

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chronik_acl::Binding;
 use chronik_admin_types::v1::UserDeletion;
 
-use super::change::{Phase, Step};
+use super::change::Phase;
 use super::desired::Desired;
 use super::plan::{Plan, value};
 
@@ -21,11 +21,7 @@ pub(super) fn add_effects(
     desired: &Desired,
     mut previews: BTreeMap<String, Result<UserDeletion, String>>,
 ) {
-    let planned = plan.changes.iter().filter_map(|change| match &change.step {
-        Step::DeleteAcl(acl) => Some(acl.clone()),
-        _ => None,
-    });
-    let (planned, grants) = (planned.collect::<BTreeSet<_>>(), desired.grants());
+    let (planned, grants) = (plan.acl_changes().deleted, desired.grants());
     for change in plan.changes.iter_mut().filter(|it| it.phase() == Phase::DeleteUsers) {
         let name = &change.name;
         if let Some(place) = grants.get(&format!("User:{name}")) {
