@@ -101,7 +101,7 @@ pub enum Command {
     /// List the connections of Kafka clients
     #[command(subcommand)]
     Client(ClientCommand),
-    /// Show the traffic between racks by topic and client, and how to reduce it
+    /// Show the bytes written, read and stored by topic or principal, and the traffic between racks
     Traffic(TrafficArgs),
     /// List unfinished transactions, and abort one
     #[command(subcommand)]

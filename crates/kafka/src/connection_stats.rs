@@ -170,6 +170,7 @@ impl ConnectionStats {
         (!topics.is_empty()).then(|| ClientBytes {
             address: self.peer.ip(),
             client_id: self.client_id().unwrap_or_default().to_owned(),
+            principal: self.principal().unwrap_or_default().to_owned(),
             rack: self.rack.get().cloned(),
             topics,
         })

@@ -10,8 +10,10 @@ use uuid::Uuid;
 /// The request that carries records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RecordApi {
-    /// Produce.
+    /// Produce, including the batches that are rejected.
     Produce,
+    /// The accepted batches of Produce.
+    Accepted,
     /// Fetch.
     Fetch,
     /// `ShareFetch`.
@@ -28,6 +30,8 @@ pub struct ClientBytes {
     pub address: IpAddr,
     /// Its client id; empty if it has none.
     pub client_id: String,
+    /// Its principal.
+    pub principal: String,
     /// The first `client.rack` that it sent in a Fetch request.
     pub rack: Option<String>,
     /// The bytes by topic id and request.

@@ -10,7 +10,7 @@ use crate::changes::dependants::Dependants;
 use crate::changes::topic_changes::TopicChanges;
 use crate::changes::undo::Undo;
 use crate::placement::Placement;
-use crate::status::{LastLook, Memory, StatusService};
+use crate::status::{LastLook, Measurements, Memory, StatusService};
 use chronik_backup::Archive;
 use chronik_links::Links;
 use chronik_maintenance::{Maintenance, ScrubStates};
@@ -166,6 +166,7 @@ impl Services {
                 tokens: access.tokens.clone(),
                 last_look: LastLook::new(life),
                 past: Memory::default(),
+                measurements: Measurements::new(&context, life, kept_in.as_deref()),
             }),
             maintenance: Arc::new(Maintenance::new(
                 context.clone(),

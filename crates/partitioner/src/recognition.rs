@@ -160,6 +160,26 @@ impl Sample {
         values.filter(Partitioning::is_conclusive).unwrap_or_else(|| self.explain(count))
     }
 
+    /// Finds two partitioners that together place the keys that have values, if each places some that the other does not,
+    /// and that is unlikely to be chance.
+    pub fn mixture(&self, count: i32) -> Option<[Partitioner; 2]> {
+        let all = Partitioner::VARIANTS;
+        let pairs =
+            all.iter().enumerate().flat_map(|(at, one)| all[at + 1..].iter().map(|other| [*one, *other]));
+        pairs.into_iter().find(|[one, other]| {
+            let keys = |fits| {
+                self.with_values
+                    .iter()
+                    .filter(|it| (it.fits(*one, count), it.fits(*other, count)) == fits)
+                    .count()
+            };
+            let chance =
+                |keys: usize| f64::from(all.len() as u8) * f64::from(count).powi(-(keys.min(64) as i32));
+            self.are_strays(keys((false, false)))
+                && [(true, false), (false, true)].map(keys).into_iter().all(|it| chance(it) <= MAX_CHANCE)
+        })
+    }
+
     pub(crate) fn of(keys: BTreeSet<Placed>) -> Self {
         Self { keys, with_values: BTreeSet::new() }
     }
@@ -449,5 +469,24 @@ mod tests {
         let found = sample.recognise(6);
         assert_eq!(found.candidates, [Crc32]);
         assert!(found.explains(b"", 5, 6));
+    }
+
+    #[test]
+    fn a_mixture_needs_two_partitioners_and_is_not_a_former_partition_count() {
+        let mixture = |count, place: fn(usize, &[u8]) -> i32| {
+            let mut sample = Sample::default();
+            for (n, key) in (0..200).map(|n| (n, format!("customer-{n}"))) {
+                sample.add(key.as_bytes(), place(n, key.as_bytes()));
+            }
+            sample.mixture(count)
+        };
+        let (java, librdkafka) = (Partitioner::Murmur2, Partitioner::Crc32);
+        assert_eq!(
+            mixture(6, |n, key| Partitioner::VARIANTS[n % 2].partition(key, 6)),
+            Some([java, librdkafka])
+        );
+        assert_eq!(mixture(6, |_, key| Partitioner::Crc32.partition(key, 6)), None);
+        assert_eq!(mixture(6, |n, key| Partitioner::Crc32.partition(key, 4 + n as i32 % 2 * 2)), None);
+        assert_eq!(mixture(2, |n, _| n as i32 % 2), None);
     }
 }

@@ -112,6 +112,7 @@ suggestions! {
     ShowRecords(&'a str, i32, i64) => [|topic| (topic, 0, 5)],
     UndeleteTopic(&'a str) => [|topic| (topic)],
     WhyClient(&'a str) => [|client| (client)],
+    WhyPartition(&'a str, i32) => [|topic| (topic, 0)],
 }
 
 impl Suggestion<'_> {
@@ -158,6 +159,7 @@ impl Suggestion<'_> {
                 .words("--limit 10"),
             Self::UndeleteTopic(topic) => on("topic undelete", topic),
             Self::WhyClient(client) => on("why client", client),
+            Self::WhyPartition(topic, index) => on("why partition", &format!("{topic}-{index}")),
         }
     }
 }

@@ -5,8 +5,8 @@
 //! [`merged`] holds the reports of the others. [`snapshot`] combines everything at one moment, and [`rates`]
 //! compares two moments. [`views`] are the parts of a snapshot that the admin API shows, [`select`] filters,
 //! sorts and pages partitions, [`board`] caches the partitions for dashboards, and [`delta`] is the
-//! difference between two states of a dashboard. [`hour`] holds a node's measurements of the last hour, and
-//! [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
+//! difference between two states of a dashboard. [`load`] computes a node's load, [`measurements`] keeps it for a week
+//! with those of topics and groups, [`disk_forecast`] predicts a full disk, and [`since`] tracks when the cluster entered its current state. [`elections`] distinguishes a change of
 //! leader from an outage. [`traffic`] counts the bytes between racks. [`clients`] diagnoses Kafka clients,
 //! [`consumers`] assesses the progress of groups, and [`advice`] has the commands and settings that both suggest.
 //!
@@ -23,8 +23,9 @@ pub mod consumers;
 pub mod delta;
 pub mod disk_forecast;
 pub mod elections;
-pub mod hour;
 pub mod ledger;
+pub mod load;
+pub mod measurements;
 pub mod merged;
 pub mod messages;
 pub mod rates;
@@ -38,13 +39,14 @@ pub mod views;
 
 pub use board::Board;
 pub use elections::Elections;
-pub use hour::{Hour, Latencies, Percentiles, Reading};
 pub use ledger::{GroupObservation, Ledger};
+pub use load::{Latencies, Load, Percentiles, Reading};
 pub use merged::{MergedReport, NodeReports};
 pub use messages::{
     ArchiveReport, ClocksBehindReport, CopyReport, DifferenceReport, ExpiringReport, FollowerReport,
-    GapReport, LimitReport, LinkReadiness, LinkReport, NodeReport, NodeReportRequest, NoticeReport,
-    RaftGroupReport, RejectedNodeReport, ShareGroupReport, StuckGroupReport, TokenKeysReport, VolumeReport,
+    ForecastReport, GapReport, GrowthReport, LimitReport, LinkReadiness, LinkReport, NodeReport,
+    NodeReportRequest, NoticeReport, RaftGroupReport, RejectedNodeReport, ShareGroupReport, StuckGroupReport,
+    TokenKeysReport, VolumeReport,
 };
 pub use rates::Rates;
 pub use since::Since;

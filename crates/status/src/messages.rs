@@ -56,6 +56,31 @@ pub struct VolumeReport {
     pub total: Option<u64>,
 }
 
+/// How the volume of a node fills that will be full first.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct ForecastReport {
+    /// The growth of its used space, in bytes per second.
+    #[prost(sint64, tag = "1")]
+    pub growth: i64,
+    /// The seconds until it is full; absent if it never will be.
+    #[prost(uint64, optional, tag = "2")]
+    pub full_in_seconds: Option<u64>,
+    /// The largest contributions until then, the largest first.
+    #[prost(message, repeated, tag = "3")]
+    pub causes: Vec<GrowthReport>,
+}
+
+/// Data that grows.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct GrowthReport {
+    /// The topic; absent for files that are not the node's.
+    #[prost(string, optional, tag = "1")]
+    pub topic: Option<String>,
+    /// Its growth, in bytes per second.
+    #[prost(uint64, tag = "2")]
+    pub rate: u64,
+}
+
 /// The report of one node.
 #[derive(Clone, PartialEq, Message)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
@@ -84,9 +109,9 @@ pub struct NodeReport {
     /// For how many milliseconds sorting has been due without catching up.
     #[prost(uint64, tag = "131")]
     pub sorting_overdue_ms: u64,
-    /// Growth of the used disk space over the last hour, in bytes per second.
-    #[prost(sint64, optional, tag = "150")]
-    pub disk_growth: Option<i64>,
+    /// How the disk fills; absent in the node's first ten minutes. Tag 150 was another field.
+    #[prost(message, optional, tag = "154")]
+    pub forecast: Option<ForecastReport>,
     /// The average rates of the partitions that this node leads and that are written repeatedly.
     #[prost(message, repeated, tag = "151")]
     pub flows: Vec<FlowReport>,

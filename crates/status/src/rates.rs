@@ -20,7 +20,7 @@ pub struct Flow {
 }
 
 /// The offsets and the size of a partition's log.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogExtent {
     /// The log start offset.
     pub log_start: i64,

@@ -1,4 +1,4 @@
-//! Since when the cluster has been in its state: when each finding began, and the verdicts of the last day.
+//! Since when the cluster has been in its state: when each finding and the verdict began.
 //!
 //! Every few seconds, a node evaluates the cluster's health from its local state. Once a minute, and on every
 //! health request, it polls all nodes: only such a check detects full disks or wrong clocks. A finding
@@ -6,32 +6,32 @@
 //!
 //! Must never: take a problem for solved because it could not be observed.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
 
-use chronik_admin_types::v1::{
-    Finding, FindingCode, FindingSource, HealthReport, Object, Severity, VerdictFrom,
-};
+use chronik_admin_types::v1::{Finding, FindingCode, FindingSource, HealthReport, Object, Severity};
 
 use super::ClusterSnapshot;
+use super::measurements::HealthState;
 use super::views::verdict;
 
-/// For how long verdicts are remembered, in milliseconds.
-const REMEMBERED_MS: i64 = 24 * 60 * 60 * 1000;
-/// The most verdicts that are remembered, even if they change all the time.
+/// The most changes that wait to be recorded.
 const MOST: usize = 1000;
 /// Concurrent looks may end in another order than they began. A look that is older than the last one by more than
 /// this, in milliseconds, comes from a clock that was set back.
 const OVERTAKEN_MS: i64 = 10_000;
 
-/// The findings and verdicts that a node remembers.
+/// The findings and the verdict that a node remembers.
 #[derive(Debug, Default)]
 pub struct Since {
     /// By code, when the finding began.
     began_ms: BTreeMap<FindingCode, i64>,
     /// The same findings, as they were last reported. A code can have several.
     details: Vec<Finding>,
-    /// Oldest first; the last one is the present verdict.
-    verdicts: VecDeque<VerdictFrom>,
+    /// The last change.
+    state: Option<HealthState>,
+    /// The changes that have not been taken, oldest first.
+    changes: VecDeque<HealthState>,
     looked_at_ms: i64,
 }
 
@@ -51,15 +51,33 @@ impl Since {
         let began = |code: &FindingCode| (code.clone(), self.began_ms.get(code).copied().unwrap_or(now_ms));
         self.began_ms = self.details.iter().map(|finding| began(&finding.code)).collect();
         let verdict = verdict(self.details.iter().map(|finding| finding.severity).max());
-        // If the clock was set back, verdicts from the future are dropped.
-        self.verdicts.retain(|from| from.at_ms <= now_ms);
-        if self.verdicts.back().is_none_or(|last| last.verdict != verdict) {
-            self.verdicts.push_back(VerdictFrom { at_ms: now_ms, verdict });
+        // If the clock was set back, the last change is in the future.
+        let last = self.state.as_ref().filter(|last| last.at_ms <= now_ms);
+        let since_ms = last.filter(|last| last.verdict == verdict).map_or(now_ms, |last| last.since_ms);
+        let mut findings = self.details.clone();
+        findings.sort_by_key(|it| (Reverse(it.severity), it.code != FindingCode::NodeDown, it.code.clone()));
+        for finding in &mut findings {
+            finding.since_ms = self.began_ms.get(&finding.code).copied();
         }
-        // The first verdict that is kept is the one that held a day ago.
-        let is_over = |next: &VerdictFrom| next.at_ms < now_ms - REMEMBERED_MS;
-        while self.verdicts.len() > MOST || self.verdicts.get(1).is_some_and(is_over) {
-            self.verdicts.pop_front();
+        let state = HealthState { at_ms: now_ms, verdict, since_ms, findings };
+        if last.is_none_or(|last| !last.is_like(&state)) {
+            self.changes.drain(..(self.changes.len() + 1).saturating_sub(MOST));
+            self.changes.push_back(state.clone());
+            self.state = Some(state);
+        }
+    }
+
+    /// Takes over the beginnings that a peer knows from before this node started, if the same state still holds here.
+    pub fn backdate(&mut self, peer: &HealthState, started_ms: i64) {
+        for finding in &peer.findings {
+            if let Some((began_ms, since_ms)) = self.began_ms.get_mut(&finding.code).zip(finding.since_ms) {
+                *began_ms = if since_ms < started_ms { since_ms.min(*began_ms) } else { *began_ms };
+            }
+        }
+        if let Some(state) =
+            self.state.as_mut().filter(|it| it.verdict == peer.verdict && peer.since_ms < started_ms)
+        {
+            state.since_ms = state.since_ms.min(peer.since_ms);
         }
     }
 
@@ -68,8 +86,8 @@ impl Since {
         for finding in &mut report.findings {
             finding.since_ms = self.began_ms.get(&finding.code).copied();
         }
-        let last = self.verdicts.back().filter(|last| last.verdict == report.verdict);
-        report.since_ms = last.map(|last| last.at_ms);
+        let last = self.state.as_ref().filter(|last| last.verdict == report.verdict);
+        report.since_ms = last.map(|last| last.since_ms);
         report
     }
 
@@ -100,9 +118,9 @@ impl Since {
         self.began_ms.keys().any(|code| code.source() == FindingSource::RaftReports)
     }
 
-    /// Returns the verdicts of the last day, oldest first.
-    pub fn verdicts(&self) -> Vec<VerdictFrom> {
-        self.verdicts.iter().copied().collect()
+    /// Returns the changes since the last call, oldest first.
+    pub fn take_changes(&mut self) -> Vec<HealthState> {
+        self.changes.drain(..).collect()
     }
 }
 
@@ -166,7 +184,10 @@ mod tests {
     }
 
     fn verdicts(since: &Since) -> Vec<(i64, Verdict)> {
-        since.verdicts().iter().map(|from| (from.at_ms, from.verdict)).collect()
+        let mut verdicts: Vec<_> =
+            since.changes.iter().map(|state| (state.since_ms, state.verdict)).collect();
+        verdicts.dedup();
+        verdicts
     }
 
     #[test]
@@ -300,26 +321,26 @@ mod tests {
         assert_eq!(look(&mut since, 49_900, cluster_snapshot()).since_ms, None, "it is not so any more");
         assert_eq!(verdicts(&since), [(50_000, Verdict::Critical)]);
         look(&mut since, 20_000, cluster_snapshot());
-        assert_eq!(verdicts(&since), [(20_000, Verdict::Healthy)]);
+        assert_eq!(verdicts(&since), [(50_000, Verdict::Critical), (20_000, Verdict::Healthy)]);
     }
 
     #[test]
-    fn a_day_is_remembered_and_how_it_was_before() {
+    fn the_changes_that_wait_are_bounded() {
         let mut since = Since::default();
-        let minute = 60_000;
-        look(&mut since, minute, cluster_snapshot());
-        look(&mut since, 2 * minute, without_node_3());
-        look(&mut since, 3 * minute, cluster_snapshot());
-        look(&mut since, 1442 * minute + 1, cluster_snapshot());
-        assert_eq!(verdicts(&since), [(2 * minute, Verdict::Critical), (3 * minute, Verdict::Healthy)]);
         for n in 0..3000 {
-            look(
-                &mut since,
-                1443 * minute + n,
-                if n % 2 == 0 { without_node_3() } else { cluster_snapshot() },
-            );
+            look(&mut since, n, if n % 2 == 0 { without_node_3() } else { cluster_snapshot() });
         }
-        assert_eq!(since.verdicts().len(), MOST);
+        assert_eq!((since.take_changes().len(), since.take_changes().len()), (MOST, 0));
+    }
+
+    #[test]
+    fn a_restarted_node_learns_from_a_peer_when_a_state_began() {
+        let (mut peer, mut since) = (Since::default(), Since::default());
+        look(&mut peer, 1_000, with_a_full_disk());
+        look(&mut since, 60_000, with_a_full_disk());
+        since.backdate(&peer.take_changes()[0], 50_000);
+        let report = look(&mut since, 61_000, with_a_full_disk());
+        assert_eq!((report.since_ms, report.findings[0].since_ms), (Some(1_000), Some(1_000)));
     }
 
     #[test]

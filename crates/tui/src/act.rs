@@ -1,16 +1,35 @@
-//! Cluster changes that the dashboard can request, their execution, and queries about the selection.
+//! Cluster changes that the dashboard can request, and their execution.
 
 use chronik_admin_types::v1::{
-    CAN_STOP_NODE, CANCEL_OPERATION, ClientActivity, DESCRIBE_GROUP, DESCRIBE_OPERATION, DESCRIBE_TOPIC,
-    DRAIN_NODE, DrainAnswer, DrainRequest, LIST_ACLS, LIST_CLIENTS, LIST_QUOTAS, LIST_USERS, MOVE_REPLICAS,
-    MoveReplicasRequest, REMOVE_NODE, TRANSFER_LEADER, TransferLeaderRequest, UNDRAIN_NODE, USER_USAGE,
+    CANCEL_OPERATION, DESCRIBE_OPERATION, DRAIN_NODE, DrainAnswer, DrainRequest, MOVE_REPLICAS,
+    MoveReplicasRequest, REMOVE_NODE, TRANSFER_LEADER, TransferLeaderRequest, UNDRAIN_NODE,
 };
 use chronik_admin_types::{CancelRequest, OperationView, RemoveNodeRequest};
-use chronik_common::admin::{AdminClient, AdminError, ids, render_plan};
+use chronik_common::admin::{AdminClient, ids, render_plan};
 use chronik_util::CommandLine;
+use futures::future::LocalBoxFuture;
 use serde::{Deserialize, Serialize};
 
-use crate::event::{QueryResult, Question, TopicReport, Unlisted, UserReport};
+/// Runs the commands of `chronikctl` that change groups, topics and quotas.
+pub trait Commands: std::fmt::Debug + Send + Sync {
+    /// Runs a command. Before it changes anything, it passes its preview to `confirm`, which blocks until the user has
+    /// decided.
+    fn run<'a>(
+        &'a self,
+        client: &AdminClient,
+        arguments: Vec<String>,
+        confirm: &'a (dyn Fn(String) -> bool + Sync),
+    ) -> LocalBoxFuture<'a, Result<CommandOutput, String>>;
+}
+
+/// The result of a command that has not failed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommandOutput {
+    /// What it would print.
+    pub text: String,
+    /// The audit ids that undo its change.
+    pub undo_ids: Vec<String>,
+}
 
 /// A change of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,9 +61,24 @@ pub enum Act {
     RemoveNode(i32),
     /// Cancels an operation. What it has moved stays moved.
     CancelOperation(u64),
+    /// Runs one of the [`Commands`].
+    Command {
+        /// The title of the change.
+        title: String,
+        /// The command line, as it is shown.
+        line: String,
+        /// Its arguments.
+        arguments: Vec<String>,
+    },
 }
 
 impl Act {
+    /// Returns the change that a command makes. `line` has its arguments.
+    pub fn of_command(title: String, line: CommandLine) -> Self {
+        let arguments = line.clone().option("--reason", REASON).arguments();
+        Self::Command { title, line: format!("chronikctl {line}"), arguments }
+    }
+
     /// Returns the command line that makes the same change.
     pub fn command(&self) -> String {
         match self {
@@ -64,6 +98,7 @@ impl Act {
             Self::Undrain(node) => format!("chronikctl node undrain {node}"),
             Self::RemoveNode(node) => format!("chronikctl remove-node {node}"),
             Self::CancelOperation(id) => format!("chronikctl operation cancel {id}"),
+            Self::Command { line, .. } => line.clone(),
         }
     }
 
@@ -80,6 +115,7 @@ impl Act {
             Self::Undrain(node) => format!("Undrain node {node}"),
             Self::RemoveNode(node) => format!("Remove node {node}"),
             Self::CancelOperation(id) => format!("Cancel operation {id}"),
+            Self::Command { title, .. } => title.clone(),
         }
     }
 
@@ -100,67 +136,12 @@ impl Act {
     }
 }
 
-/// Runs a query about the selection; `None` if no result is available now.
-pub(crate) async fn query(client: &AdminClient, question: Question) -> Option<QueryResult> {
-    Some(match question {
-        Question::Group(name) => {
-            QueryResult::Group(Box::new(client.fetch(&DESCRIBE_GROUP, [&name], &[]).await.ok()?))
-        }
-        Question::CanStop(node) => {
-            QueryResult::CanStop(client.fetch(&CAN_STOP_NODE, [&node.to_string()], &[]).await.ok()?)
-        }
-        Question::Clients => QueryResult::Clients(list_clients(client, None).await),
-        Question::Users => QueryResult::Users(Box::new(list_users(client).await)),
-        Question::Topic(topic) => {
-            let (detail, clients, schemas) = tokio::join!(
-                client.fetch(&DESCRIBE_TOPIC, [&topic], &[]),
-                list_clients(client, Some(&topic)),
-                client.topic_schemas(&topic)
-            );
-            let settings = detail.map(|detail| detail.config).map_err(|error| error.to_string());
-            QueryResult::Topic(Box::new(TopicReport { topic, settings, clients, schemas }))
-        }
-    })
-}
-
-/// The most clients that are polled. The nodes return those with a diagnosis first.
-const MAX_CLIENTS: usize = 1_000;
-
-async fn list_clients(client: &AdminClient, topic: Option<&str>) -> Result<ClientActivity, String> {
-    let mut query = vec![("limit", MAX_CLIENTS.to_string())];
-    query.extend(topic.map(|topic| ("topic", topic.to_owned())));
-    let list = client.fetch(&LIST_CLIENTS, [], &query).await;
-    list.map(ClientActivity::by_application).map_err(|error| error.to_string())
-}
-
-async fn list_users(client: &AdminClient) -> UserReport {
-    let unlisted = |error| match error {
-        AdminError::Refused { problem, .. } | AdminError::Unauthorized { problem, .. }
-            if problem.status == 403 =>
-        {
-            Unlisted::Denied
-        }
-        error => Unlisted::Failed(error.to_string()),
-    };
-    let (users, acls, quotas, usage) = tokio::join!(
-        client.fetch(&LIST_USERS, [], &[]),
-        client.fetch(&LIST_ACLS, [], &[]),
-        client.fetch(&LIST_QUOTAS, [], &[]),
-        client.fetch(&USER_USAGE, [], &[])
-    );
-    UserReport {
-        users: users.map_err(unlisted),
-        acls: acls.map_err(unlisted),
-        quotas: quotas.map_err(unlisted),
-        usage: usage.map_err(unlisted),
-    }
-}
-
 const REASON: &str = "chronikctl top";
 
 async fn carry_out(client: &AdminClient, act: &Act, dry_run: bool) -> Result<Vec<String>, String> {
     let reason = Some(REASON.to_owned());
     let lines = match act {
+        Act::Command { line, .. } => return Err(format!("this dashboard cannot run commands; run {line}")),
         Act::TransferLeader { topic, partition, to } => {
             let request = TransferLeaderRequest { to: Some(*to), dry_run, reason };
             client.send(&TRANSFER_LEADER, [topic, &partition.to_string()], &request).await.map(|response| {

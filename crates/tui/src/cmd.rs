@@ -41,13 +41,17 @@ pub enum Cmd {
     Palette,
     /// Sort by the next column.
     Sort,
+    /// Sort by the write rate, and select the first row.
+    Busiest,
+    /// Change the period of charts and of the usage.
+    Zoom,
     /// Reverse the order of the rows.
     Turn,
     /// Show only rows with a fault, or all rows again.
     Faults,
     /// Request a change of the selection.
     Request(Wish),
-    /// Move in the last day, or in a recording.
+    /// Move in the last week, or in a recording.
     Steer(Steer),
     /// Kill a node of a demonstration, or start it again.
     Strike,
@@ -64,7 +68,7 @@ pub enum Scene {
     Demo,
 }
 
-/// A movement in the last day, or in a recording.
+/// A movement in the last week, or in a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Steer {
     /// Pause, or play on.
@@ -98,6 +102,20 @@ pub enum Wish {
     Remove,
     /// Cancel the operation.
     Cancel,
+    /// Reset the offsets of the group.
+    ResetOffsets,
+    /// Skip the record that the group is stuck on.
+    Skip,
+    /// Pause the group, or resume it.
+    Pause,
+    /// Change the retention of the topic.
+    Retention,
+    /// Add partitions to the topic.
+    Partitions,
+    /// Set the quota of the user or client.
+    Quota,
+    /// Undo the last change that this dashboard has made.
+    Undo,
 }
 
 /// Keys and what they do.
@@ -105,7 +123,7 @@ type Help = [(&'static str, &'static str)];
 
 /// The keys that change nothing.
 const LOOK: &Help = &[
-    ("1-9 u Tab", "views"),
+    ("1-9 u T Tab", "views"),
     ("w", "next panel of the overview"),
     ("j k arrows", "move the cursor; in the map h l too"),
     ("gg G", "first, last row"),
@@ -114,6 +132,8 @@ const LOOK: &Help = &[
     ("/", "find by name"),
     (":", "go to a view by name"),
     ("s S", "sort by next column, reverse"),
+    ("b", "busiest first"),
+    ("z", "period of charts and usage"),
     ("!", "faults only"),
     ("y", "copy the command"),
     ("r", "show a record of the topic, partition or group"),
@@ -128,12 +148,13 @@ const RECORD: &Help = &[
     ("b", "record as hexadecimal bytes"),
 ];
 
-/// The keys that move in the last day.
+/// The keys that move in the last week.
 const TRAVEL: &Help = &[
     (", .", "previous, next change"),
     ("[ ]", "10 s back, forward"),
     ("{ } < >", "5 min, 1 h back and forward"),
-    (":03:00", "go to a time of the last day (UTC)"),
+    ("( )", "1 day back, forward"),
+    (":03:00 :2d", "go to a time of the last week (UTC)"),
     ("Space f", "hold; in the past, play"),
     ("0 $", "the oldest moment, now"),
 ];
@@ -145,6 +166,10 @@ const CHANGE: &Help = &[
     ("d", "drain or undrain node (armed)"),
     ("x", "remove node (armed)"),
     ("c", "cancel operation (armed)"),
+    ("o X p", "reset, skip, pause or resume group (armed)"),
+    ("R P", "set retention, add partitions (armed)"),
+    ("Q", "set quota (armed)"),
+    ("U", "undo the last of these (armed)"),
 ];
 
 /// The keys that move in a recording.
@@ -200,7 +225,7 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('g') if after_g => Cmd::First,
         Key::Home => Cmd::First,
         Key::Char('G') | Key::End => Cmd::Last,
-        Key::Char(key @ ('1'..='9' | 'u')) => Cmd::Show(View::of_key(key)?),
+        Key::Char(key @ ('1'..='9' | 'u' | 'T')) => Cmd::Show(View::of_key(key)?),
         Key::Tab => Cmd::Views(1),
         Key::BackTab => Cmd::Views(-1),
         Key::Enter => Cmd::Into,
@@ -221,6 +246,17 @@ pub fn of(key: Key, after_g: bool) -> Option<Cmd> {
         Key::Char('d') => Cmd::Request(Wish::Drain),
         Key::Char('x') => Cmd::Request(Wish::Remove),
         Key::Char('c') => Cmd::Request(Wish::Cancel),
+        Key::Char('o') => Cmd::Request(Wish::ResetOffsets),
+        Key::Char('X') => Cmd::Request(Wish::Skip),
+        Key::Char('p') => Cmd::Request(Wish::Pause),
+        Key::Char('R') => Cmd::Request(Wish::Retention),
+        Key::Char('P') => Cmd::Request(Wish::Partitions),
+        Key::Char('Q') => Cmd::Request(Wish::Quota),
+        Key::Char('U') => Cmd::Request(Wish::Undo),
+        Key::Char('b') => Cmd::Busiest,
+        Key::Char('z') => Cmd::Zoom,
+        Key::Char(')') => Cmd::Steer(Steer::Skip(86_400)),
+        Key::Char('(') => Cmd::Steer(Steer::Skip(-86_400)),
         Key::Char('K') => Cmd::Strike,
         Key::Char(' ' | 'f') => Cmd::Steer(Steer::Pause),
         Key::Char('.') => Cmd::Steer(Steer::Step),

@@ -4,7 +4,7 @@ use chronik_admin_types::v1;
 use chronik_common::admin::AdminError;
 use serde::{Deserialize, Serialize};
 
-use crate::act::Act;
+use crate::act::{Act, CommandOutput};
 use crate::records::SeekResult;
 
 /// Something that happened.
@@ -23,7 +23,7 @@ pub enum Event {
     Snapshot(Box<v1::Snapshot>),
     /// What has changed in the cluster since the last snapshot or delta.
     Delta(Box<v1::Delta>),
-    /// What the nodes remember of the hour or the day before.
+    /// What the nodes remember of the last hour, day or week.
     Past(Box<v1::Past>),
     /// Something happened in the cluster.
     Journal(v1::Event),
@@ -35,6 +35,8 @@ pub enum Event {
     Planned(Act, Result<Vec<String>, String>),
     /// The outcome of a change.
     Done(Result<String, String>),
+    /// The output of an [`Act::Command`], or its error.
+    CommandFinished(Act, Result<CommandOutput, String>),
     /// The result of a query about the selection.
     #[serde(rename = "answered")]
     QueryFinished(QueryResult),
@@ -61,6 +63,46 @@ pub enum Question {
     Topic(String),
     /// The users, with their ACLs, quotas and last uses.
     Users,
+    /// The measurements of an object.
+    Series(Subject, Period),
+    /// The health, the topics and the groups at this moment.
+    PastState(i64),
+    /// The usage by principal.
+    Usage(Period),
+}
+
+/// An object with measurements.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Subject {
+    /// A topic.
+    Topic(String),
+    /// A group, and a topic that it reads.
+    Group(String, Option<String>),
+    /// A principal.
+    Principal(String),
+}
+
+/// A period of the last week.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Period {
+    /// Its length in milliseconds.
+    pub length_ms: i64,
+    /// Its end; `None` for the present.
+    pub until_ms: Option<i64>,
+}
+
+/// The measurements of an object.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SeriesReport {
+    /// The object.
+    pub subject: Subject,
+    /// The period.
+    pub period: Period,
+    /// Its series.
+    pub measurements: v1::Measurements,
+    /// The principals of its topic, or the topics of a principal. For a lag that grows, it begins with the growth.
+    pub usage: Option<v1::TrafficUsage>,
 }
 
 /// The response to a [`Question`].
@@ -77,6 +119,12 @@ pub enum QueryResult {
     Topic(Box<TopicReport>),
     /// The response to [`Question::Users`].
     Users(Box<UserReport>),
+    /// The response to [`Question::Series`].
+    Series(Box<SeriesReport>),
+    /// The response to [`Question::PastState`].
+    PastState(Box<v1::PastState>),
+    /// The response to [`Question::Usage`], or why there is none.
+    Usage(Period, Result<v1::TrafficUsage, String>),
 }
 
 /// The lists that the users view joins, or why each is missing.

@@ -18,6 +18,7 @@ mod draw;
 pub mod event;
 mod panels;
 mod plain;
+mod query;
 mod records;
 pub mod screen;
 mod shell;

@@ -79,6 +79,8 @@ pub fn draw(state: &State, theme: Theme, frame: &mut Frame<'_>) {
     match &state.mode {
         Mode::Help(scrolled) => overlay::help(state.scene(), *scrolled, buffer, area),
         Mode::Move(prompt) => overlay::prompt(prompt, state.data(), buffer, area),
+        Mode::Input(input) => overlay::input(input, buffer, area),
+        Mode::Output(output) => overlay::output(output, state, buffer, area),
         Mode::Dialog(dialog) => overlay::dialog(dialog, state, buffer, area),
         _ => {}
     }
@@ -328,6 +330,8 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
         "newest first"
     } else if state.view == View::Users {
         "by name"
+    } else if state.view == View::Traffic {
+        "busiest first"
     } else {
         "worst first"
     };
@@ -335,7 +339,9 @@ fn draw_table(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let count = chronik_util::units::grouped(state.listed.len() as u64);
     let chosen = foot::chosen(choice);
     let list = state.client_list().filter(|_| state.view == View::Clients);
-    let period = list.map_or_default(|list| format!("{} · ", clients::period(list)));
+    let period =
+        list.map(clients::period).or_else(|| (state.view == View::Traffic).then(|| state.period_name()));
+    let period = period.map_or_default(|period| format!("{period} · "));
     rule(buffer, area, &foot::crumbs(state), &format!("{period}{order}{chosen} · {at} of {count}"), true);
     let table = Table {
         rows: state.rows(),

@@ -67,6 +67,15 @@ impl CommandLine {
         self
     }
 
+    /// The arguments as a program receives them.
+    pub fn arguments(&self) -> Vec<String> {
+        let needs_separator = self.0.iter().any(|one| one.is_operand && one.text.starts_with('-'));
+        let (last, first): (Vec<_>, Vec<_>) =
+            self.0.iter().partition(|one| one.is_operand && needs_separator);
+        let texts = |list: Vec<&Argument>| Vec::from_iter(list.into_iter().map(|one| one.text.clone()));
+        [texts(first), Vec::from_iter(needs_separator.then(|| "--".to_owned())), texts(last)].concat()
+    }
+
     fn push(mut self, text: String, is_operand: bool) -> Self {
         self.0.push(Argument { text, is_operand });
         self
@@ -75,13 +84,7 @@ impl CommandLine {
 
 impl Display for CommandLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let needs_separator = self.0.iter().any(|one| one.is_operand && one.text.starts_with('-'));
-        let (last, first): (Vec<_>, Vec<_>) =
-            self.0.iter().partition(|one| one.is_operand && needs_separator);
-        let mut words: Vec<_> = first.iter().map(|one| quoted(&one.text)).collect();
-        words.extend(needs_separator.then(|| "--".to_owned()));
-        words.extend(last.iter().map(|one| quoted(&one.text)));
-        f.write_str(&words.join(" "))
+        f.write_str(&self.arguments().iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
     }
 }
 

@@ -192,6 +192,27 @@ impl RecordBytes {
     }
 }
 
+/// A timestamp that is no plausible time in milliseconds, but is one in another unit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MisscaledTimestamp {
+    /// The id of the topic.
+    pub topic: Uuid,
+    /// The timestamp.
+    pub value: i64,
+}
+
+impl MisscaledTimestamp {
+    /// The unit in which it is a time between 2001 and 2250.
+    pub fn unit(self) -> Option<&'static str> {
+        match self.value {
+            1_000_000_000..10_000_000_000 => Some("seconds"),
+            1_000_000_000_000_000..10_000_000_000_000_000 => Some("microseconds"),
+            1_000_000_000_000_000_000..9_000_000_000_000_000_000 => Some("nanoseconds"),
+            _ => None,
+        }
+    }
+}
+
 /// The requests of a client during some period.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -208,6 +229,8 @@ pub struct Activity {
     pub denials: Vec<Denial>,
     /// The size of its largest batch that was rejected as too large.
     pub oversized_bytes: u64,
+    /// Its last timestamp in a wrong unit.
+    pub misscaled: Option<MisscaledTimestamp>,
     /// The delay by each quota, in microseconds.
     pub throttled_us: BTreeMap<Key, u64>,
     /// [`Counters::follower_us`] by follower.
@@ -227,6 +250,14 @@ impl Activity {
         self.counters.records += records;
         self.counters.produced_bytes += bytes;
         self.partitions.entry(partition).or_default().produced += bytes;
+    }
+
+    /// Checks the unit of a batch's largest timestamp.
+    pub fn note_timestamp(&mut self, topic: Uuid, value: i64) {
+        let timestamp = MisscaledTimestamp { topic, value };
+        if timestamp.unit().is_some() {
+            self.misscaled = Some(timestamp);
+        }
     }
 
     /// Counts a Produce request that took `total`, with the longest wait of its batches.
@@ -339,6 +370,7 @@ impl Activity {
         for denial in &other.denials {
             self.keep_denial(denial);
         }
+        self.misscaled = other.misscaled.or(self.misscaled);
         self.oversized_bytes = self.oversized_bytes.max(other.oversized_bytes);
         for (quota, delay) in &other.throttled_us {
             *self.throttled_us.entry(*quota).or_default() += delay;

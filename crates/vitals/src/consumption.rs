@@ -35,6 +35,8 @@ pub struct Position {
     pub last_read: Option<i64>,
     /// The offset to which it last went back.
     pub reread: Option<Read>,
+    /// The offset of its first request, and the number of offsets that the log had before it.
+    pub start: Option<(i64, i64)>,
 }
 
 /// Requests that returned the records at one offset.
@@ -116,6 +118,8 @@ pub struct Membership {
     pub returns: u64,
     /// Some of the partitions whose committed offsets it has requested, as members do for their assignment.
     pub partitions: Vec<(String, i32)>,
+    /// Some of those that had no committed offset.
+    pub new_partitions: Vec<(String, i32)>,
 }
 
 /// What one connection consumes.
@@ -134,11 +138,19 @@ impl Consumption {
     }
 
     /// Records one partition of a Fetch response.
-    pub fn note_position(&mut self, partition: PartitionId, offset: i64, has_records: bool, now_ms: i64) {
+    pub fn note_position(
+        &mut self,
+        partition: PartitionId,
+        offset: i64,
+        log_start: i64,
+        has_records: bool,
+        now_ms: i64,
+    ) {
         if self.positions.len() >= MAX_POSITIONS && !self.positions.contains_key(&partition) {
             return;
         }
-        let new = || Position { offset, changed_ms: now_ms, ..Position::default() };
+        let start = Some((offset, offset.saturating_sub(log_start)));
+        let new = || Position { offset, changed_ms: now_ms, start, ..Position::default() };
         let position = self.positions.entry(partition).or_insert_with(new);
         if offset != position.offset || (has_records && position.last_read != Some(offset)) {
             (position.offset, position.changed_ms) = (offset, now_ms);
@@ -187,13 +199,20 @@ impl Consumption {
         }
     }
 
-    /// Records a member's request for the committed offsets of some partitions of a topic.
-    pub fn note_offset_fetch(&mut self, group: &str, topic: &str, indexes: &[i32]) {
-        let Some(Membership { partitions, .. }) = self.membership(prefix(group, MAX_TEXT)) else { return };
-        for index in indexes.iter().take(MAX_ASSIGNED) {
-            let partition = (prefix(topic, MAX_TEXT).to_owned(), *index);
-            if partitions.len() < MAX_ASSIGNED && !partitions.contains(&partition) {
-                partitions.push(partition);
+    /// Records the committed offsets that a member has received for some partitions of a topic. A negative one is missing.
+    pub fn note_offsets(&mut self, group: &str, topic: &str, offsets: impl IntoIterator<Item = (i32, i64)>) {
+        let Some(Membership { partitions, new_partitions, .. }) = self.membership(prefix(group, MAX_TEXT))
+        else {
+            return;
+        };
+        for (index, offset) in offsets {
+            for list in
+                [Some(&mut *partitions), (offset < 0).then_some(&mut *new_partitions)].into_iter().flatten()
+            {
+                let topic = prefix(topic, MAX_TEXT);
+                if list.len() < MAX_ASSIGNED && !list.iter().any(|it| it.0 == topic && it.1 == index) {
+                    list.push((topic.to_owned(), index));
+                }
             }
         }
     }

@@ -16,7 +16,8 @@ mod tests;
 mod totals;
 
 pub use activity::{
-    Activity, ClientKey, CommitWait, Counters, Denial, GroupActivity, RecordBytes, StreamsStatus,
+    Activity, ClientKey, CommitWait, Counters, Denial, GroupActivity, MisscaledTimestamp, RecordBytes,
+    StreamsStatus,
 };
 pub use application::{is_streams_thread, stem};
 pub use consumption::{

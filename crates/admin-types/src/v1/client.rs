@@ -187,6 +187,13 @@ pub struct ProduceLatency {
     pub follower: Option<i32>,
 }
 
+/// The code of the [`Diagnosis`] of a group that falls behind in a partition with most of its topic's records.
+pub const HOT_PARTITION: &str = "hot_partition";
+/// The code of the [`Diagnosis`] of a producer whose timestamps are not in milliseconds.
+pub const WRONG_TIMESTAMP_UNIT: &str = "wrong_timestamp_unit";
+/// The code of the observation of an application that has a new group id at each start.
+pub const CHANGING_GROUP_ID: &str = "changing_group_id";
+
 /// A problem of a client, and its remedy.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default)]

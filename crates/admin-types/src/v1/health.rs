@@ -90,7 +90,7 @@ pub struct Finding {
     /// `dead_letter_topic_unusable`, `clocks_behind`, `node_not_serving`, `join_rejected`, `second_cluster`,
     /// `certificate_unusable`, `stuck_groups`, `inactive_groups`, `node_starting`, `node_not_reporting`,
     /// `task_failing`, `task_hung`, `node_panicked`, `rack_tolerance_reduced`, `no_fault_tolerance`, `too_few_racks`,
-    /// `voter_unregistered`, `sorting_lags`, `invariant_violated`.
+    /// `voter_unregistered`, `sorting_lags`, `invariant_violated`, `disk_filling`.
     #[schema(value_type = String)]
     pub code: FindingCode,
     /// The severity.

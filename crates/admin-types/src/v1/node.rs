@@ -69,7 +69,7 @@ pub struct NodeList {
 }
 
 impl NodeList {
-    /// The nodes as dashboards get them, without forecasts.
+    /// The nodes as dashboards get them.
     pub fn into_views(self) -> impl Iterator<Item = NodeView> {
         self.nodes.into_iter().map(|info| info.node)
     }
@@ -81,13 +81,10 @@ pub struct NodeInfo {
     /// The node.
     #[serde(flatten)]
     pub node: NodeView,
-    /// Growth of the used disk space over the last hour; negative if it shrank. Absent until the node has run for ten
-    /// minutes.
+    /// Growth of the used disk space in the last ten minutes; negative if it shrank. Absent until the node has run that
+    /// long.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_growth_bytes_per_second: Option<i64>,
-    /// Seconds until the disk is full at that rate; absent if the rate is unknown or not positive.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub disk_full_in_seconds: Option<u64>,
     /// Whether its program was compiled with optimisation; absent if the node does not report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub optimised: Option<bool>,
@@ -100,12 +97,11 @@ pub struct NodeInfo {
 }
 
 impl NodeInfo {
-    /// Describes a node without a forecast.
+    /// Describes a node without the further fields.
     pub fn new(node: NodeView) -> Self {
         Self {
             node,
             disk_growth_bytes_per_second: None,
-            disk_full_in_seconds: None,
             optimised: None,
             configuration_warnings: Vec::new(),
             listeners: BTreeMap::new(),
@@ -204,6 +200,9 @@ pub struct NodeView {
     /// 99th percentile of the fsync latency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fsync_p99_us: Option<u64>,
+    /// Seconds until a disk is full, allowing for retention; absent if that is unknown, or if none will be.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_full_in_seconds: Option<u64>,
     /// The earliest expiry of its admin API and inter-node certificates, in milliseconds since 1970; absent
     /// without TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,17 +1,17 @@
-//! The last hour of node metrics, for a dashboard that was just opened.
+//! The load of the nodes and the verdicts, for a dashboard that was just opened.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::health::Verdict;
 
-/// The last hour of metrics and health. `GET /admin/v1/watch` sends it once, as the server-sent event `past`,
-/// soon after the first snapshot.
+/// The metrics and the health of a period. Soon after the first snapshot, `GET /admin/v1/watch` sends the last hour,
+/// the last day and the six days before that, as the server-sent events `past`, `day` and `week`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Past {
     /// The metric history of each node.
     pub nodes: Vec<NodePast>,
-    /// The health history as seen by the responding node, oldest first.
+    /// The health history, oldest first.
     pub verdicts: Vec<VerdictFrom>,
 }
 
@@ -22,6 +22,9 @@ pub struct VerdictFrom {
     pub at_ms: i64,
     /// The health status.
     pub verdict: Verdict,
+    /// Present if no node has recorded the health from this time until the next entry.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until_ms: Option<i64>,
 }
 
 /// The metric history of one node. All lists have the same length and are oldest first; `null` means unknown.

@@ -24,7 +24,7 @@ pub const WATCH: Endpoint<(), EventStream<Snapshot>, 0> = Endpoint::read(
     "cluster",
     "Stream the full state once (event snapshot), then changes every second or, with many partitions, at \
      least every five seconds (event delta, a Delta). The preceding hour is sent once (event past, a \
-     Past), and so is the preceding day in steps of five minutes (event day, a Past).",
+     Past). So are, in steps of five minutes, the preceding day (event day) and the rest of the week (event week).",
 )
 .query(&[STALE]);
 

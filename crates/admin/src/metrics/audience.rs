@@ -32,7 +32,7 @@ const PUBLIC_LABELS: [&str; 18] = [
 pub enum Audience {
     /// Sees every series.
     Unlimited,
-    /// A bound caller, who sees the series of its own topics and groups.
+    /// A bound caller, who sees the series of its own topics, groups and principal.
     Bound(AclView),
     /// A caller without a key while ACLs are enforced, who sees totals in place of names.
     Anonymous,
@@ -44,6 +44,7 @@ impl Audience {
         match (self, label) {
             (Self::Unlimited, _) | (Self::Bound(_), "partition") => true,
             (Self::Bound(view), "topic") => view.sees_topic(value),
+            (Self::Bound(view), "principal") => view.is_own_client(Some(value)),
             (Self::Bound(view), "group") => view.sees_group(value),
             _ => is_public(label),
         }
@@ -70,6 +71,8 @@ const SUMS: &[&Family] = &[
     &table::LINK_FAILING,
     &table::LINK_WRITTEN,
     &table::GROUP_MEMBERS,
+    &table::TOPIC_STORED,
+    &table::PRINCIPAL_STORED,
     &table::CLIENT_RECORD_ERROR_RATE,
     &table::CLIENT_RECORD_RETRY_RATE,
 ];

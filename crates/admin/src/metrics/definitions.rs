@@ -165,6 +165,16 @@ families! {
          peer was not connected, rejected them, or disconnected before responding";
     CORRUPT_MESSAGES: Counter "chronik_raft_corrupt_messages_total" ["peer"],
         "Messages from a peer that this node rejected because they were malformed or did not match their checksum";
+    TOPIC_IN: Counter "chronik_topic_bytes_in_total" ["topic"],
+        "Bytes of a topic that this node has accepted; beyond 2,000 series in and out, the topic is (other)";
+    TOPIC_OUT: Counter "chronik_topic_bytes_out_total" ["topic"], "Bytes of a topic that this node has sent to consumers";
+    TOPIC_STORED: Gauge "chronik_topic_stored_bytes" ["topic"],
+        "Size of the topic's partitions that this node leads; beyond the 2,000 largest, the topic is (other)";
+    PRINCIPAL_IN: Counter "chronik_principal_bytes_in_total" ["principal"],
+        "Bytes that this node has accepted from a principal; beyond 2,000 series in and out, the principal is (other)";
+    PRINCIPAL_OUT: Counter "chronik_principal_bytes_out_total" ["principal"], "Bytes that this node has sent to a principal";
+    PRINCIPAL_STORED: Gauge "chronik_principal_stored_bytes" ["principal"],
+        "Estimated bytes that a principal stores in the whole cluster, for the 1,000 largest; take the max over nodes";
     RACK_TRAFFIC: Counter "chronik_rack_traffic_bytes_total" ["kind", "from_rack", "to_rack"],
         "Bytes of records that this node exchanged with clients or sent to other nodes; an unknown rack is empty";
     CROSS_RACK_TOPIC: Counter "chronik_topic_cross_rack_bytes_total" ["kind", "topic"],

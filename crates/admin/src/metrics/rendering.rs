@@ -58,6 +58,7 @@ fn all(metrics: &MetricsSnapshot, mut sheet: Sheet<'_>) -> fmt::Result {
     wal(metrics, &mut sheet)?;
     machine(metrics, &mut sheet)?;
     rpc(metrics, &mut sheet)?;
+    usage(metrics, &mut sheet)?;
     racks(metrics, &mut sheet)?;
     clients(metrics, &mut sheet)?;
     client_vitals(metrics, &mut sheet)?;
@@ -153,6 +154,20 @@ fn machine(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
     sheet.one(&table::OPEN_FDS, process.and_then(|p| p.open_fds))?;
     sheet.one(&table::CORES, process.and_then(|p| p.cores).map(u64::from))?;
     sheet.one(&table::MEMORY_TOTAL, process.and_then(|p| p.memory_total_bytes))
+}
+
+fn usage(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {
+    let [topic_in, topic_out] = &metrics.rack_traffic.topic_usage;
+    let [principal_in, principal_out] = &metrics.rack_traffic.principal_usage;
+    let families = [
+        (&table::TOPIC_IN, topic_in),
+        (&table::TOPIC_OUT, topic_out),
+        (&table::TOPIC_STORED, &metrics.topic_stored_bytes),
+        (&table::PRINCIPAL_IN, principal_in),
+        (&table::PRINCIPAL_OUT, principal_out),
+        (&table::PRINCIPAL_STORED, &metrics.principal_stored_bytes),
+    ];
+    families.into_iter().try_for_each(|(family, values)| sheet.each(family, values.iter().cloned()))
 }
 
 fn racks(metrics: &MetricsSnapshot, sheet: &mut Sheet<'_>) -> fmt::Result {

@@ -155,7 +155,11 @@ fn everything() -> MetricsSnapshot {
             pairs: vec![(["fetch", "a", "b"].map(Into::into), 7)],
             topics: vec![(["fetch", "orders"].map(Into::into), 7)],
             clients: vec![(["fetch", "shop"].map(Into::into), 7)],
+            topic_usage: [7, 9].map(|bytes| vec![(["orders".into()], bytes)]),
+            principal_usage: [7, 9].map(|bytes| vec![(["User:shop".into()], bytes)]),
         },
+        topic_stored_bytes: vec![(["orders".into()], 7)],
+        principal_stored_bytes: vec![(["User:shop".into()], 7)],
         consumer_groups: vec![GroupMetrics {
             group: "billing".into(),
             members: 34,

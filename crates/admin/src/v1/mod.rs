@@ -10,6 +10,7 @@ mod dependants;
 mod discarded;
 mod group;
 mod link;
+mod measurements;
 mod node;
 mod observe;
 mod partition;
@@ -40,6 +41,7 @@ pub(super) fn routes() -> Vec<Route> {
         dependants::routes,
         undo::routes,
         usage::routes,
+        measurements::routes,
         transaction::routes,
         schema::routes,
     ];

@@ -54,7 +54,8 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.usage, Usage::report_ledger);
     handlers.serve(&node.undo, Undo::restore_here);
     handlers.serve(&node.status, StatusService::report_status);
-    handlers.serve(&node.status, StatusService::report_health_history);
+    handlers.serve(&node.status, StatusService::report_measurements);
+    handlers.serve(&node.status, StatusService::store_measurements);
     handlers.serve(&node.archive, Archive::fence_here);
     handlers.serve(&node.archive, Archive::report_checksums);
     handlers.serve(&node.archive, Archive::report_archived_offsets);

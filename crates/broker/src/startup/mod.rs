@@ -146,6 +146,7 @@ impl Running {
         self.node.audit.note_counted();
         self.node.maintenance.save_scrub_states().await;
         self.node.usage.clone().close().await;
+        self.node.status.save_measurements().await;
         for group in self.node.context.groups.all() {
             self.node.context.groups.stop(group.id()).await;
         }

@@ -30,7 +30,7 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("coordinator/service/group_deletion", "lists the groups that are certainly absent"),
     ("coordinator/service/shares", "the next poll covers the partition"),
     ("ctl/commands/doctor", "`None` is a port that accepts connections"),
-    ("ctl/commands/traffic", "an optional excerpt below another output"),
+    ("ctl/commands/traffic/mod", "an optional excerpt below another output"),
     ("ctl/commands/why/mod", "only guesses that a name without a kind is a group's"),
     ("kafka/request", "the client id only describes a request that is rejected"),
     ("links/seal", "a partition that is not sealed is tried again"),

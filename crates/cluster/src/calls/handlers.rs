@@ -94,7 +94,7 @@ mod tests {
     #[derive(Serialize, Deserialize)]
     struct Double(u32);
 
-    json_call!(Method::Past, Double => u32);
+    json_call!(Method::FetchMeasurements, Double => u32);
 
     #[tokio::test]
     async fn a_service_responds_from_the_moment_that_it_has_started() {
@@ -102,13 +102,13 @@ mod tests {
         let call = |method: u32, header: &'static str| {
             handlers.call(1, method, Bytes::from_static(header.as_bytes()), Vec::new())
         };
-        let past = Method::Past as u32;
-        assert!(call(past, "21").await.unwrap_err().starts_with("no handler for method 12"));
-        assert_eq!(handlers.call_locally(Double(21)).await, Err(PeerError::NoHandler(past)));
+        let served = Method::FetchMeasurements as u32;
+        assert!(call(served, "21").await.unwrap_err().starts_with("no handler for method 160"));
+        assert_eq!(handlers.call_locally(Double(21)).await, Err(PeerError::NoHandler(served)));
 
         handlers.serve(&2, |factor: u32, Double(number)| async move { Ok(factor * number) });
-        assert_eq!(call(past, "21").await, Ok(Bytes::from_static(b"42")));
+        assert_eq!(call(served, "21").await, Ok(Bytes::from_static(b"42")));
         assert_eq!(handlers.call_locally(Double(21)).await, Ok(42));
-        assert!(call(past, "{").await.unwrap_err().starts_with("a malformed call"));
+        assert!(call(served, "{").await.unwrap_err().starts_with("a malformed call"));
     }
 }

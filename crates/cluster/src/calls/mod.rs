@@ -66,8 +66,10 @@ pub enum Method {
     Fingerprints = 119,
     /// Read the cluster history topic.
     History = 11,
-    /// Report the node's own measurements of the last hour.
-    Past = 12,
+    /// Return the blocks of measurements that the caller lacks. Number 12 was another method.
+    FetchMeasurements = 160,
+    /// Keep a copy of the caller's newest blocks of measurements.
+    StoreMeasurements = 161,
     /// Report the traffic that the node has counted.
     Traffic = 95,
     /// Report the vital signs of the node's clients.
@@ -187,7 +189,8 @@ impl Method {
             | Self::Logs
             | Self::Fingerprints
             | Self::History
-            | Self::Past
+            | Self::FetchMeasurements
+            | Self::StoreMeasurements
             | Self::Traffic
             | Self::Clients
             | Self::Echo

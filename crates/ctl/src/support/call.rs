@@ -27,6 +27,9 @@ impl Call<'_> {
     /// Returns a client for the nodes that flags, `--context`, variables, another context and the configuration name, in
     /// this order.
     pub fn client(&self) -> Result<AdminClient, CommandError> {
+        if let Some(client) = self.target.given_client() {
+            return Ok(client.clone());
+        }
         let environment = self.session.environment;
         let mut client = self.session.client(&self.common)?;
         // A context also applies to nodes that flags or a variable name, and these may belong to another cluster.
@@ -137,9 +140,9 @@ impl Call<'_> {
         !change.yes && !change.dry_run && !is_read_only && self.session.console.is_attended()
     }
 
-    /// Whether the context asks for a confirmation of every change.
+    /// Whether the context or the console asks for a confirmation of every change.
     pub fn is_protected(&self) -> bool {
-        self.in_use.is_some_and(|in_use| in_use.context.protected)
+        self.session.console.is_dialog() || self.in_use.is_some_and(|in_use| in_use.context.protected)
     }
 
     /// Returns a command line for the user to run next. It asks the same nodes as this command.

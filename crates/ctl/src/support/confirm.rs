@@ -62,7 +62,7 @@ pub fn pass(
     let guarded = in_use.filter(|in_use| in_use.context.protected);
     let agreed = match guarded {
         Some(in_use) => yes && in_use.named_by_flag,
-        None => yes || risk == Risk::Harmless,
+        None => yes || (risk == Risk::Harmless && !console.is_dialog()),
     };
     if agreed {
         return Ok(());
@@ -87,7 +87,10 @@ fn prompt(
     guarded: Option<&InUse>,
 ) -> Result<(), CommandError> {
     let place = guarded.map_or_default(|in_use| format!(" in the protected context \"{}\"", in_use.name));
-    let cluster = target.for_naming().map_or_default(|client| cluster_line(client) + "\n");
+    let cluster = target
+        .for_naming()
+        .filter(|_| !console.is_dialog())
+        .map_or_default(|client| cluster_line(client) + "\n");
     let statement = format!("{cluster}This will {effect}{place}.");
     let Risk::Final(name) = risk else { return agree(console, &statement) };
     let typed = console.prompt(&format!("{statement}\nType {name} to confirm: "));

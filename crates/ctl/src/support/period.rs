@@ -30,6 +30,11 @@ pub struct Period {
 }
 
 impl PeriodArgs {
+    /// Whether the user has named an end of the period.
+    pub fn is_given(&self) -> bool {
+        self.since.is_some() || self.until.is_some()
+    }
+
     /// Returns the period, unless it ends before it starts.
     pub fn resolve(&self) -> Result<Period, CommandError> {
         let (since_ms, mut until_ms) = Time::period(self.since, self.until);

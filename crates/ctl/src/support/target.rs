@@ -13,6 +13,8 @@ use chronik_common::admin::command::{Console, Suggestions, cluster_line};
 #[derive(Default)]
 pub struct Target {
     client: OnceLock<AdminClient>,
+    /// Whether the caller of the command has supplied the client.
+    is_given: bool,
     /// How another command addresses it.
     pub suggestions: Suggestions,
     is_changed: AtomicBool,
@@ -24,6 +26,16 @@ impl Target {
     /// A cluster that has not been called yet.
     pub fn new(suggestions: Suggestions) -> Self {
         Self { suggestions, ..Self::default() }
+    }
+
+    /// The cluster of a client that exists already.
+    pub fn of_client(client: AdminClient, suggestions: Suggestions) -> Self {
+        Self { client: client.into(), is_given: true, ..Self::new(suggestions) }
+    }
+
+    /// The client of [`Self::of_client`].
+    pub fn given_client(&self) -> Option<&AdminClient> {
+        self.client.get().filter(|_| self.is_given)
     }
 
     /// Notes the client that the command uses.

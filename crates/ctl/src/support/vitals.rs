@@ -113,7 +113,7 @@ pub fn gaps(list: &ClientActivity, width: Option<u16>) -> String {
         (
             list.unchecked.is_empty(),
             format!(
-                "Not checked, because a node did not respond or is too old: {}.",
+                "Not checked, because a node did not respond or is too old, or the list is long: {}.",
                 list.unchecked.join(", ")
             ),
         ),

@@ -152,19 +152,21 @@ fn fetch_group<B: Backend>(call: &Call<B>, mut request: OffsetFetchRequest) -> P
         rejected = others.into_iter().map(|topic| not_fetched(topic, TOPIC_DENIED)).collect();
         topics
     });
-    for topic in request.topics.iter().flatten() {
-        call.session.stats.consumption().note_offset_fetch(
-            &request.group_id,
-            &topic.name,
-            &topic.partition_indexes,
-        );
-    }
+    let (stats, group) = (Arc::clone(&call.session.stats), request.group_id.clone());
     let fetched = call.forward(request);
     call.respond_later(fetched.map(move |mut response| {
         // A client that requests all topics gets only those that it may see. Topics that it named have
         // been checked before.
         response.topics.retain(|topic| rights.could_topic(Operation::Describe, &topic.name));
         if response.error_code == 0 {
+            for topic in &response.topics {
+                let known = topic.partitions.iter().filter(|it| it.error_code == 0);
+                stats.consumption().note_offsets(
+                    &group,
+                    &topic.name,
+                    known.map(|it| (it.partition_index, it.committed_offset)),
+                );
+            }
             response.topics.extend(rejected);
         }
         response
@@ -200,20 +202,23 @@ fn fetch_groups<B: Backend>(call: &Call<B>, mut request: OffsetFetchRequest) -> 
             continue;
         }
         let withheld = Withheld::take(call.node(), &rights, call.version(), &mut group);
-        for topic in group.topics.iter().flatten() {
-            call.session.stats.consumption().note_offset_fetch(
-                &group.group_id,
-                &topic.name,
-                &topic.partition_indexes,
-            );
-        }
         outcomes.push(GroupOutcome::Forwarded(withheld));
         allowed.push(group);
     }
     request.groups = allowed;
-    let node = Arc::clone(&call.session.node);
+    let (node, stats) = (Arc::clone(&call.session.node), Arc::clone(&call.session.stats));
     let fetched = call.forward(request);
     call.respond_later(fetched.map(move |response| {
+        for group in response.groups.iter().filter(|group| group.error_code == 0) {
+            for topic in &group.topics {
+                let known = topic.partitions.iter().filter(|it| it.error_code == 0);
+                stats.consumption().note_offsets(
+                    &group.group_id,
+                    &topic.name,
+                    known.map(|it| (it.partition_index, it.committed_offset)),
+                );
+            }
+        }
         let mut fetched = response.groups.into_iter();
         let groups = outcomes.into_iter().filter_map(|outcome| match outcome {
             GroupOutcome::Rejected(rejection) => Some(rejection),

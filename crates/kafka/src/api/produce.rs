@@ -118,6 +118,14 @@ pub(super) fn start<B: Backend>(
         let topics = topics.into_iter().map(|(name, topic_id, found, write, partitions)| {
             let partitions: Vec<_> = partitions.into_iter().map(&mut complete).collect();
             write.finish(partitions.iter().map(|it| &it.outcome));
+            if let Some(topic) = &found {
+                let accepted = partitions.iter().filter(|it| it.outcome.result.is_ok());
+                stats.count_records(
+                    topic.id,
+                    RecordApi::Accepted,
+                    accepted.map(|it| it.size.bytes as usize).sum(),
+                );
+            }
             TopicOutcome { name, topic_id, found, partitions }
         });
         let topics: Vec<_> = topics.collect();
@@ -200,13 +208,24 @@ struct BatchSize {
     bytes: u32,
     /// As the header claims, which is verified once the batch is accepted. The old formats count as one.
     records: u32,
+    /// The largest timestamp that the header claims; 0 in the old formats.
+    timestamp: i64,
 }
 
 impl BatchSize {
     fn of(batch: &[u8]) -> Self {
         const RECORD_COUNT: usize = 57;
-        let count = batch.get(RECORD_COUNT..).and_then(<[u8]>::first_chunk).filter(|_| batch[MAGIC] == 2);
-        Self { bytes: batch.len() as u32, records: count.map_or(1, |count| u32::from_be_bytes(*count)) }
+        const MAX_TIMESTAMP: usize = 35;
+        let field = |at: usize| batch.get(at..).filter(|_| batch[MAGIC] == 2);
+        Self {
+            bytes: batch.len() as u32,
+            records: field(RECORD_COUNT)
+                .and_then(<[u8]>::first_chunk)
+                .map_or(1, |it| u32::from_be_bytes(*it)),
+            timestamp: field(MAX_TIMESTAMP)
+                .and_then(<[u8]>::first_chunk)
+                .map_or(0, |it| i64::from_be_bytes(*it)),
+        }
     }
 }
 
@@ -218,12 +237,18 @@ fn count_outcomes(activity: &mut Activity, topics: &[TopicOutcome], took: Durati
             match &outcome.result {
                 Ok(appended) => {
                     activity.count_batch((id, *index), size.bytes.into(), size.records.into());
+                    if appended.log_append_time < 0 {
+                        activity.note_timestamp(id, size.timestamp);
+                    }
                     if longest.is_none_or(|wait| wait.total() < appended.wait.total()) {
                         longest = Some(appended.wait);
                     }
                 }
                 Err(failure) => {
                     collector.failure(failure, name);
+                    if failure.error == ResponseError::InvalidTimestamp {
+                        activity.note_timestamp(id, size.timestamp);
+                    }
                     if failure.error == ResponseError::MessageTooLarge {
                         activity.oversized_bytes = activity.oversized_bytes.max(size.bytes.into());
                     }

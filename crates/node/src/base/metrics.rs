@@ -84,7 +84,11 @@ pub struct MetricsSnapshot {
     pub client_totals: chronik_vitals::Totals,
     /// What its Kafka clients have pushed.
     pub client_figures: Option<FiguresByClient>,
-    /// The traffic within and between racks.
+    /// The size of the partitions that the node leads, by topic.
+    pub topic_stored_bytes: Vec<([String; 1], u64)>,
+    /// The estimated bytes that principals store in the whole cluster.
+    pub principal_stored_bytes: Vec<([String; 1], u64)>,
+    /// The traffic within and between racks, and that of topics and principals.
     pub rack_traffic: chronik_status::traffic::Counters,
     /// The consumer groups that this node coordinates; empty while they are not known.
     pub consumer_groups: Vec<GroupMetrics>,

@@ -109,6 +109,7 @@ impl StatusService {
                 groups: &groups,
                 assessments: &assessments,
                 sees_topic: &|name| view.as_ref().is_none_or(|view| view.sees_topic(name)),
+                sees_group: &|name| has_all_groups && view.as_ref().is_none_or(|view| view.sees_group(name)),
                 // Without all groups, a topic cannot be called unread.
                 is_auto_created: if has_all_groups { is_auto_created } else { |_| false },
             };
@@ -116,7 +117,8 @@ impl StatusService {
         };
         let (mut list, _) = blocking::compute(diagnose).await.ok_or_else(stopping)?;
         visible_clients::drop_hidden_commands(&mut list);
-        Ok(ClientActivity { missing_nodes, unchecked, ..list })
+        list.unchecked.extend(unchecked);
+        Ok(ClientActivity { missing_nodes, ..list })
     }
 
     /// What this node has measured.

@@ -1,4 +1,4 @@
-//! The health of the cluster in the last day, and since when it has been as it is, so that a dashboard
+//! The health of the cluster, and since when it has been as it is, so that a dashboard
 //! opened after an alert shows when the problem began. The node judges the health every few seconds by what
 //! it knows without polling others, if that has changed, and once a minute by the reports of the other nodes.
 //!
@@ -7,22 +7,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{HealthReport, NodePast};
+use chronik_admin_types::v1::HealthReport;
 use chronik_util::blocking;
-use futures::future::{Ready, ready};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use super::StatusService;
 use super::term_changes::TermChanges;
 use super::traffic::TrafficState;
-use chronik_cluster::calls::{Method, PeerError, json_call};
 use chronik_node::base::context::Context;
 use chronik_node::base::tasks::Task;
 use chronik_status::bursts::Bursts;
-use chronik_status::hour::DashboardHistory;
-use chronik_status::{ClusterSnapshot, Elections, Hour, Since, views};
+use chronik_status::{ClusterSnapshot, Elections, ForecastReport, Load, Since, views};
 
 /// The shortest time between two judgements.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -32,16 +28,14 @@ const POLL_INTERVAL: Duration = Duration::from_mins(1);
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Judging takes at most one part in this many of one core's CPU time.
 const SHARE: u32 = 200;
-/// How long to wait for another node's last day.
-const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What this node remembers.
 #[derive(Default)]
 pub(crate) struct Memory {
-    /// This node's measurements of the last day.
-    pub(super) hour: Mutex<Hour>,
-    /// The volume whose free space they have.
-    pub(super) fullest: Mutex<super::volumes::FullestVolume>,
+    /// This node's readings of the last minute.
+    pub(super) load: Mutex<Load>,
+    /// How its disk fills.
+    pub(super) forecast: Mutex<Option<ForecastReport>>,
     /// Since when the cluster has been as it is.
     pub(super) since: Mutex<Since>,
     /// The groups that are unavailable.
@@ -49,20 +43,6 @@ pub(crate) struct Memory {
     pub(super) bursts: Mutex<Bursts>,
     pub(super) traffic: Mutex<TrafficState>,
     pub(super) term_changes: Mutex<TermChanges>,
-}
-
-/// Asks a node for its last day.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct HealthHistoryRequest;
-
-json_call!(Method::Past, HealthHistoryRequest => NodeHistory);
-
-/// A node's measurements.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct NodeHistory {
-    #[serde(flatten)]
-    hour: NodePast,
-    day: NodePast,
 }
 
 /// Judges the cluster whenever it may have changed.
@@ -110,28 +90,5 @@ impl StatusService {
         let mut since = self.past.since.lock();
         since.note(&report, cluster_snapshot);
         since.date(report)
-    }
-
-    /// The last day of this node, and of the others that answer in time.
-    pub async fn recall_past(&self) -> DashboardHistory {
-        let mut reachable = self.context.members();
-        reachable.retain(|id| self.context.liveness.is_reachable(*id));
-        let (received, _silent) =
-            self.context.caller.call_nodes(reachable, HealthHistoryRequest, TIMEOUT).await.split();
-        let (mut hours, mut days) = (Vec::new(), Vec::new());
-        for (node_id, NodeHistory { hour, day }) in received {
-            hours.push(NodePast { node_id, ..hour });
-            days.push(NodePast { node_id, ..day });
-        }
-        DashboardHistory::new(hours, days, self.past.since.lock().verdicts(), chronik_cluster::now_ms())
-    }
-
-    /// Reports this node's last day.
-    pub fn report_health_history(
-        self: Arc<Self>,
-        HealthHistoryRequest: HealthHistoryRequest,
-    ) -> Ready<Result<NodeHistory, PeerError>> {
-        let (samples, id) = (self.past.hour.lock(), self.context.id());
-        ready(Ok(NodeHistory { hour: samples.report(id), day: samples.report_day(id) }))
     }
 }

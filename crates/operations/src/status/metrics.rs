@@ -34,8 +34,12 @@ impl StatusService {
     /// Everything that is measured.
     pub async fn metrics(self: &Arc<Self>) -> MetricsSnapshot {
         let polled = tokio::time::timeout(REPORTS_TIMEOUT, tokio::spawn(self.clone().snapshot_with_lags()));
-        let ((consumer_groups, consumer_groups_omitted), lags, polled) =
-            tokio::join!(self.group_metrics(), self.consumer_groups.topic_lags(GROUPS_TIMEOUT), polled);
+        let ((consumer_groups, consumer_groups_omitted), lags, polled, principal_stored_bytes) = tokio::join!(
+            self.group_metrics(),
+            self.consumer_groups.topic_lags(GROUPS_TIMEOUT),
+            polled,
+            self.stored_by_principal()
+        );
         let polled = polled.ok().and_then(Result::ok);
         let shown: HashSet<&str> = consumer_groups.iter().map(|shown| shown.group.as_str()).collect();
         let is_shown = |lag: &&TopicLag| shown.contains(lag.group.as_str());
@@ -45,7 +49,13 @@ impl StatusService {
         // This reads the state of the disk and visits every partition: it must not block a thread of the runtime.
         let measured =
             blocking::run(move || status.measure_itself(polled.as_deref())).await.unwrap_or_default();
-        MetricsSnapshot { consumer_groups, consumer_groups_omitted, group_lags, ..measured }
+        MetricsSnapshot {
+            consumer_groups,
+            consumer_groups_omitted,
+            group_lags,
+            principal_stored_bytes,
+            ..measured
+        }
     }
 
     /// All metrics except those of consumer groups. Blocks, because it reads `/proc` and asks the file system.
@@ -102,6 +112,7 @@ impl StatusService {
             client_figures: Some(self.ports.traffic.client_figures()),
             client_totals,
             rack_traffic: self.traffic_counters(),
+            topic_stored_bytes: self.stored_by_topic(&image),
             certificate_expires: self.ports.certificate_expires_ms().map(|at| at / 1000),
             process: process_metrics(),
             partitions_omitted: Some(omitted),

@@ -3,10 +3,10 @@
 //!
 //! - [`summary`], [`storage`], [`metrics`]: what a single node answers;
 //! - [`traffic`]: the bytes within and between racks; [`clients`]: the vital signs of Kafka clients;
-//! - [`load_history`]: this node's measurements of the last hour; [`health_history`]: the cluster's health in
-//!   the last hour, and since when it has been as it is.
+//! - [`measurements`]: the history of the last week; [`health_history`]: the cluster's health, and since when it
+//!   has been as it is.
 //!
-//! Must never: inspect idle groups unless there is a request; groups that change mark themselves dirty all the
+//! Must never: inspect the replication of idle groups unless there is a request; groups that change mark themselves dirty all the
 //! same (`raft/storage/dirty`).
 
 mod clients;
@@ -14,7 +14,7 @@ mod contacts;
 mod finding_events;
 mod health_history;
 mod limits;
-mod load_history;
+mod measurements;
 mod metrics;
 mod notices;
 mod quorum;
@@ -28,6 +28,7 @@ mod volumes;
 mod write_rates;
 
 pub(crate) use health_history::Memory;
+pub(crate) use measurements::Measurements;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -61,7 +62,7 @@ use chronik_raft::{Group, GroupId};
 use chronik_registry_service::Registry;
 use chronik_status::{
     ClusterSnapshot, FollowerReport, GroupObservation, Ledger, MergedReport, NodeReport, NodeReportRequest,
-    NodeReports, RaftGroupReport, Rates, disk_forecast,
+    NodeReports, RaftGroupReport, Rates,
 };
 use chronik_util::blocking;
 use chronik_util::clock::system_ms;
@@ -142,6 +143,7 @@ pub struct StatusService {
     pub(crate) tokens: Option<Arc<Tokens>>,
     pub(crate) last_look: LastLook,
     pub(crate) past: Memory,
+    pub(crate) measurements: Measurements,
 }
 
 impl StatusService {
@@ -310,13 +312,11 @@ impl StatusService {
         let disk = self.context.groups.wal().disk_space().ok();
         let (usage, backlog) =
             (machine::usage(), self.context.groups.wal().sort_backlog().unwrap_or_default());
-        let latencies = self.past.hour.lock().last_minute(&self.latencies());
+        let latencies = self.past.load.lock().last_minute(&self.latencies());
         let mut of_groups = NodeReport::default();
         if !request.without_groups {
             self.report_groups(request, &mut of_groups);
             of_groups.flows = self.past.bursts.lock().report(self.uptime_ms(Instant::now()));
-            of_groups.disk_growth = disk_forecast::growth(&self.past.hour.lock().report(self.context.id()))
-                .filter(|_| self.past.fullest.lock().allows_forecast());
         }
         let warnings = self.context.config.warnings().take(MAX_CONFIGURATION_WARNINGS);
         NodeReport {
@@ -331,6 +331,7 @@ impl StatusService {
             disk_free: disk.map(|disk| disk.free),
             disk_total: disk.map(|disk| disk.total),
             volumes: self.volume_reports(),
+            forecast: self.past.forecast.lock().clone(),
             bytes_out: Some(self.ports.traffic.records_bytes()),
             produce_p50_us: latencies.produce_p50,
             produce_p99_us: latencies.produce_p99,

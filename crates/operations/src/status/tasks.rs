@@ -7,7 +7,7 @@ use chronik_admin_types::units::duration;
 use chronik_node::base::metrics::TaskMetrics;
 use chronik_util::{invariants, panics};
 
-use super::{StatusService, finding_events, health_history, load_history, write_rates};
+use super::{StatusService, finding_events, health_history, measurements, write_rates};
 use chronik_node::base::tasks::TaskStatus;
 use chronik_node::data::history::History;
 
@@ -15,9 +15,12 @@ use chronik_node::data::history::History;
 const BUG_MAX_AGE: Duration = Duration::from_hours(1);
 
 impl StatusService {
-    /// Starts the tasks that record the last hour, the rates of partitions and the events of findings.
+    /// Starts the tasks that record the measurements, the rates of partitions and the events of findings.
     pub fn start_tasks(self: &Arc<Self>, history: &Arc<History>) {
-        self.context.tasks.spawn("load history", self, load_history::measure);
+        self.context.tasks.spawn("load history", self, measurements::record);
+        if self.measurements.has_files {
+            self.context.tasks.spawn("history copies", self, measurements::copy_from_peers);
+        }
         self.context.tasks.spawn("health history", self, health_history::judge);
         self.context.tasks.spawn("finding events", &(self.clone(), history.clone()), finding_events::record);
         self.context.tasks.spawn("write rates", self, write_rates::sample);

@@ -6,12 +6,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chronik_admin_types::ErrorCode::UnknownNode;
-use chronik_admin_types::v1::{RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath};
+use chronik_admin_types::v1::{
+    OTHER_NAME, RackTraffic, TrafficFilter, TrafficFlow, TrafficKind, TrafficPath,
+};
 use chronik_cluster::calls::{CALL_TIMEOUT, Method, PeerError, json_call};
 use chronik_config::settings;
-use chronik_kafka::{ClientBytes, RecordApi};
+use chronik_kafka::{ClientBytes, RecordApi, Use};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::GroupId;
+use chronik_status::measurements::{Measure, SeriesKey};
 use chronik_status::traffic::{Meters, report};
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
@@ -34,6 +37,15 @@ json_call!(Method::Traffic, TrafficRequest => Vec<TrafficFlow>);
 pub(super) struct TrafficState {
     meters: Meters,
     updated: Option<Instant>,
+    /// The bytes by direction, principal and topic that the history has not taken yet.
+    unrecorded: BTreeMap<(Measure, SeriesKey), u64>,
+}
+
+impl TrafficState {
+    fn count(&mut self, measure: Measure, key: SeriesKey, bytes: u64) {
+        self.meters.record_usage(measure, &key, bytes);
+        *self.unrecorded.entry((measure, key)).or_default() += bytes;
+    }
 }
 
 impl StatusService {
@@ -100,22 +112,62 @@ impl StatusService {
         self.past.traffic.lock().meters.counters()
     }
 
+    /// Counts the bytes that a caller of the admin API has written to a topic, or read from it.
+    pub fn count_admin_records(&self, caller: &Caller, topic: &str, does: Use, bytes: usize) {
+        let principal = caller
+            .view
+            .as_ref()
+            .map_or_else(|| format!("Key:{}", caller.key_id), |it| it.who().principal.to_owned());
+        let measure = if does == Use::Write { Measure::BytesIn } else { Measure::BytesOut };
+        if let Some(topic) = self.context.metadata.image().topic(topic).filter(|_| bytes > 0) {
+            self.count_usage(measure, SeriesKey::new(&principal, &topic.name, topic.id), bytes as u64);
+        }
+    }
+
+    pub(super) fn count_usage(&self, measure: Measure, key: SeriesKey, bytes: u64) {
+        self.past.traffic.lock().count(measure, key, bytes);
+    }
+
+    /// Returns the bytes in and out since the last call.
+    pub(super) fn take_usage(&self) -> Vec<(Measure, SeriesKey, u64)> {
+        self.update_traffic();
+        let unrecorded = std::mem::take(&mut self.past.traffic.lock().unrecorded);
+        unrecorded.into_iter().map(|((measure, key), bytes)| (measure, key, bytes)).collect()
+    }
+
     /// Moves what has been counted into the meters. Visits every connection.
     pub(super) fn update_traffic(&self) {
         let mut state = self.past.traffic.lock();
         let clients = self.ports.traffic.take_record_bytes();
         let (replicated, forwarded) =
             (self.context.groups.take_sent_bytes(), self.records.take_forwarded_bytes());
-        let Some(rack) = self.context.config.rack.as_deref() else { return };
         let (image, ranges) =
             (self.context.metadata.image(), self.context.live_config.get().get(&settings::CLIENT_RACKS));
-        let paths = clients
-            .iter()
-            .flat_map(|client| client_paths(&image, rack, ranges.rack_of(client.address), client))
-            .chain(node_paths(&image, rack, TrafficKind::Replication, replicated))
-            .chain(node_paths(&image, rack, TrafficKind::Forward, forwarded));
+        for client in &clients {
+            for ((id, api), bytes) in &client.topics {
+                let measure = match api {
+                    RecordApi::Produce => continue,
+                    RecordApi::Accepted => Measure::BytesIn,
+                    RecordApi::Fetch | RecordApi::ShareFetch => Measure::BytesOut,
+                };
+                let deleted = || image.deleted_topics().get(id).map(|it| &*it.topic.name);
+                let name = image.topic_by_id(id).map(|topic| &*topic.name).or_else(deleted);
+                state.count(
+                    measure,
+                    SeriesKey::new(&client.principal, name.unwrap_or(OTHER_NAME), *id),
+                    *bytes,
+                );
+            }
+        }
+        let paths = self.context.config.rack.as_deref().map(|rack| {
+            let (image, ranges) = (&image, &ranges);
+            (clients.iter())
+                .flat_map(move |client| client_paths(image, rack, ranges.rack_of(client.address), client))
+                .chain(node_paths(image, rack, TrafficKind::Replication, replicated))
+                .chain(node_paths(image, rack, TrafficKind::Forward, forwarded))
+        });
         let elapsed = state.updated.replace(Instant::now()).map_or_default(|at| at.elapsed());
-        state.meters.record(elapsed, paths);
+        state.meters.record(elapsed, paths.into_iter().flatten());
     }
 }
 
@@ -126,11 +178,12 @@ fn client_paths(
     rack_of_address: Option<&str>,
     client: &ClientBytes,
 ) -> impl Iterator<Item = (TrafficPath, u64)> {
-    client.topics.iter().map(move |((topic, api), bytes)| {
+    client.topics.iter().filter_map(move |((topic, api), bytes)| {
         let named = client.rack.as_deref().filter(|rack| image.brokers_in(rack).next().is_some());
         let (node, rack) = (Some(own_rack), rack_of_address.or(named));
         let (kind, from, to) = match api {
             RecordApi::Produce => (TrafficKind::Produce, rack, node),
+            RecordApi::Accepted => return None,
             RecordApi::Fetch => (TrafficKind::Fetch, node, rack),
             RecordApi::ShareFetch => (TrafficKind::ShareFetch, node, rack),
         };
@@ -142,7 +195,7 @@ fn client_paths(
             client_id: Some(client.client_id.clone()),
             has_client_rack: kind == TrafficKind::Fetch && rack.is_some() && client.rack.as_deref() == rack,
         };
-        (path, *bytes)
+        Some((path, *bytes))
     })
 }
 

@@ -1,37 +1,11 @@
 //! This node's volumes, for its report and its metrics.
 
-use std::time::Duration;
-
 use chronik_node::base::metrics::VolumeMetrics;
 use chronik_raft::liveness::Impairment;
-use chronik_status::VolumeReport;
+use chronik_status::{VolumeReport, disk_forecast};
 use chronik_wal::{Volume, VolumeKind, VolumeState};
-use tokio::time::Instant;
 
 use super::StatusService;
-
-/// The period whose free space gives the forecast.
-const FORECAST_PERIOD: Duration = Duration::from_hours(1);
-
-/// Which volume the history of the free space describes.
-#[derive(Default)]
-pub(super) struct FullestVolume {
-    number: Option<u64>,
-    changed_at: Option<Instant>,
-}
-
-impl FullestVolume {
-    pub(super) fn note(&mut self, number: u64) {
-        if self.number.replace(number).is_some_and(|before| before != number) {
-            self.changed_at = Some(Instant::now());
-        }
-    }
-
-    /// The difference between two volumes is no growth.
-    pub(super) fn allows_forecast(&self) -> bool {
-        self.changed_at.is_none_or(|at| at.elapsed() > FORECAST_PERIOD)
-    }
-}
 
 impl StatusService {
     /// Empty if the node has only one volume.
@@ -44,6 +18,23 @@ impl StatusService {
             total: volume.space.map(|space| space.total),
         };
         wal.segment_volume().into_iter().flat_map(|_| wal.volumes()).map(report).collect()
+    }
+
+    /// The volumes for the forecast. The last one stores the topics.
+    pub(super) fn volume_readings(&self) -> Vec<Option<disk_forecast::Volume>> {
+        let (wal, stats) = (self.context.groups.wal(), self.context.groups.wal().stats());
+        let volumes = wal.volumes();
+        let reading = |volume: &Volume| {
+            let own = match volume.kind {
+                _ if volumes.len() == 1 => stats.disk_bytes + stats.segment_bytes,
+                VolumeKind::Wal => stats.disk_bytes,
+                VolumeKind::Segments => stats.segment_bytes,
+            };
+            let space = volume.space?;
+            let foreign = space.total.saturating_sub(space.free).cast_signed() - own.cast_signed();
+            Some(disk_forecast::Volume { free: space.free, foreign })
+        };
+        volumes.iter().map(reading).collect()
     }
 
     pub(super) fn volume_metrics(&self) -> Vec<VolumeMetrics> {

@@ -1,9 +1,9 @@
-//! Diagnoses the error codes that a client has received.
+//! Diagnoses the error codes that a client has received, and the unit of its timestamps.
 
 use std::cmp::Reverse;
 
 use chronik_admin_types::units::{count, duration, seconds_between};
-use chronik_admin_types::v1::Diagnosis;
+use chronik_admin_types::v1::{Diagnosis, WRONG_TIMESTAMP_UNIT};
 use chronik_metadata::{MAX_MESSAGE_BYTES_LIMIT, max_message_bytes};
 use chronik_vitals::ErrorCount;
 use kafka_protocol::error::ResponseError as Error;
@@ -27,13 +27,29 @@ const PERSISTENT_MAX_AGE_MS: i64 = 15_000;
 pub(super) fn diagnose(client: &Client, evidence: &Evidence<'_>) -> Vec<Diagnosis> {
     let mut errors = Vec::from_iter(client.errors());
     errors.sort_by_key(|error| (error.resource.is_empty(), Reverse(error.count)));
-    let mut diagnoses = Vec::<Diagnosis>::new();
+    let mut diagnoses = Vec::from_iter(misscaled_timestamps(client, evidence));
+    errors.retain(|error| diagnoses.is_empty() || error.error() != Error::InvalidTimestamp);
     for found in errors.into_iter().filter_map(|error| explain(error, client, evidence)) {
         if diagnoses.iter().all(|other| other.code != found.code) {
             diagnoses.push(found);
         }
     }
     diagnoses
+}
+
+fn misscaled_timestamps(client: &Client, evidence: &Evidence<'_>) -> Option<Diagnosis> {
+    let timestamp = client.activity.misscaled?;
+    let (unit, topic) = (timestamp.unit()?, &evidence.snapshot.image.topic_by_id(&timestamp.topic)?.name);
+    let effect = if client.errors().iter().any(|error| error.error() == Error::InvalidTimestamp) {
+        "The topic rejects these records with INVALID_TIMESTAMP"
+    } else if unit == "seconds" {
+        "These records seem to be from 1970, so retention deletes them at once"
+    } else {
+        "These records seem to be from the far future, so retention by time never deletes them"
+    };
+    let cause = format!("Its timestamps in {topic}, such as {}, are in {unit}. {effect}.", timestamp.value);
+    let remedy = "Have the producer set timestamps in milliseconds since 1970, or set none.";
+    (evidence.sees_topic)(topic).then(|| diagnosis(WRONG_TIMESTAMP_UNIT, cause, remedy, None))
 }
 
 fn explain(error: &ErrorCount, client: &Client, evidence: &Evidence<'_>) -> Option<Diagnosis> {

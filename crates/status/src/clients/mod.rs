@@ -7,6 +7,7 @@ mod access;
 mod applications;
 mod consumers;
 mod failures;
+mod group_ids;
 mod performance;
 mod streams;
 #[cfg(test)]
@@ -46,6 +47,8 @@ pub struct Evidence<'a> {
     pub assessments: &'a [Assessment],
     /// Whether the caller may see a topic. Diagnoses name no others, unless the client has.
     pub sees_topic: &'a dyn Fn(&str) -> bool,
+    /// Whether the caller may see a group.
+    pub sees_group: &'a dyn Fn(&str) -> bool,
     /// Whether the topic with this id was created automatically.
     pub is_auto_created: fn(Uuid) -> bool,
 }
@@ -169,6 +172,7 @@ impl Clients {
         let all = applications::Application::all(&self.all);
         let (groups, mut topics) = (consumers::Groups::new(&all, evidence), topics::Topics::new(evidence));
         let (mut clients, mut applications, now_ms) = (Vec::new(), Vec::new(), evidence.snapshot.taken_at_ms);
+        let group_ids = group_ids::GroupIds::new(&self.all, evidence);
         for application in all.iter().filter(|it| it.whole.is_selected) {
             let diagnosed = application.diagnose(evidence, &groups, &mut topics);
             let selected = || diagnosed.iter().map(|(client, _)| *client);
@@ -180,7 +184,9 @@ impl Clients {
                 vitals: Client::sum(selected()).vitals(diagnoses, now_ms),
                 client_ids: selected().take(MAX_LISTED_IDS).map(|it| it.key.client_id.clone()).collect(),
                 client_count: diagnosed.len() as u64,
-                observations: applications::distinct(observed.chain(&shared)),
+                observations: applications::distinct(
+                    observed.chain(&shared).chain(&group_ids.observe(&application.whole)),
+                ),
             });
             clients.extend(diagnosed.into_iter().map(|(client, diagnoses)| client.vitals(diagnoses, now_ms)));
         }
@@ -200,6 +206,7 @@ impl Clients {
             overflowed_nodes,
             applications,
             application_total,
+            unchecked: Vec::from_iter(topics.has_skipped.then(|| "the spelling of topics".to_owned())),
             ..ClientActivity::default()
         }
     }

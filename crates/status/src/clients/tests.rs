@@ -55,6 +55,7 @@ fn list_named(authorizer: &Authorizer, clients: Vec<ReportedClient>, name: &str)
         groups: &[("billing".into(), billing), ("job".into(), GroupState::default())].into(),
         assessments: &[stuck],
         sees_topic: &|_| true,
+        sees_group: &|_| true,
         is_auto_created: |_| false,
     };
     let report = Report { now_ms: NOW_MS, clients, ..Report::default() };
@@ -268,4 +269,51 @@ fn a_group_is_not_blamed_for_the_other_groups_of_its_client_id() {
         assert_eq!(found.vitals.diagnoses.iter().map(|it| &*it.code).collect::<Vec<_>>(), expected);
         assert_eq!(found.observations.len(), usize::from(name != "hung"));
     }
+}
+
+#[test]
+fn a_skipped_search_gives_no_advice_to_create_a_misspelt_topic() {
+    let misspelt = |n| {
+        client(&format!("app{n}"), |it| {
+            let code = ResponseError::UnknownTopicOrPartition.code();
+            it.errors.count(Some(ApiKey::Metadata), code, "ordres", "", NOW_MS);
+        })
+    };
+    let list = list(
+        &allowing(Operation::Describe, "*"),
+        (0..45)
+            .map(misspelt)
+            .map(|mut it| {
+                it.activity.hosts.insert([10, 0, 0, 1].into());
+                it
+            })
+            .collect(),
+    );
+    let diagnoses = list.clients.iter().flat_map(|it| &it.diagnoses);
+    assert!(
+        diagnoses.clone().all(|it| it.command.as_ref().is_none_or(|command| !command.contains("create")))
+    );
+    assert_eq!(diagnoses.filter(|it| it.remedy.contains("not checked")).count(), 5);
+    assert_eq!(list.unchecked, ["the spelling of topics"]);
+}
+
+#[test]
+fn timestamps_in_another_unit_are_named() {
+    let cause =
+        |value| diagnose(|it| it.note_timestamp(Uuid::from_u128(100), value)).pop().map(|it| it.cause);
+    assert!(cause(1_800_000_000).unwrap().contains("in seconds"));
+    assert!(cause(1_800_000_000_000_000).unwrap().contains("in microseconds"));
+    assert_eq!([-1, 1000, 1_800_000_000_000, i64::MAX].map(cause), [None, None, None, None]);
+}
+
+#[test]
+fn group_ids_that_differ_only_in_a_generated_part_are_mentioned() {
+    let observed = |groups: [&str; 3]| {
+        let member = |group: &str| client(&format!("consumer-{group}-1"), |it| it.count_commit(group));
+        let applications = list(&Authorizer::default(), groups.map(member).into()).applications;
+        applications[0].observations.iter().any(|it| it.code == "changing_group_id")
+    };
+    assert!(observed(["sync-1800000001", "sync-1800000002", "sync-1800000003"]));
+    assert!(observed(["sync-0a1b2c3d", "sync-ffe4c3d2", "sync-77aa88bb"]));
+    assert!(!observed(["sync-1", "sync-2", "sync-3"]) && !observed(["sync-v1", "sync-v2", "sync-v3"]));
 }

@@ -16,6 +16,8 @@ use crate::advice::{APPLICATION_ID, Suggestion, diagnosis};
 
 /// The most searches through all topics for one list of clients.
 const MAX_SEARCHES: u32 = 40;
+const UNCHECKED: &str =
+    "Whether the name is misspelt was not checked, because the list has many such clients.";
 const SEPARATORS: [char; 3] = ['-', '_', '.'];
 /// Shorter words, such as `eu` and `us`, resemble each other by chance.
 const MIN_MISSPELT_LETTERS: usize = 4;
@@ -28,13 +30,23 @@ pub(super) struct Topics<'a> {
     /// The topic that an automatically created one is a misspelling of.
     originals: HashMap<&'a str, Option<&'a Topic>>,
     searches_left: u32,
+    /// Whether a name was not compared with the topics.
+    pub(super) has_skipped: bool,
 }
+
+struct SearchSkipped;
 
 impl<'a> Topics<'a> {
     pub(super) fn new(evidence: &'a Evidence<'a>) -> Self {
         let consumed =
             evidence.groups.values().flat_map(GroupState::read_topics).map(String::as_str).collect();
-        Self { evidence, consumed, originals: HashMap::new(), searches_left: MAX_SEARCHES }
+        Self {
+            evidence,
+            consumed,
+            originals: HashMap::new(),
+            searches_left: MAX_SEARCHES,
+            has_skipped: false,
+        }
     }
 
     /// Whether the client can learn of the topic itself. Otherwise it cannot have meant it.
@@ -49,10 +61,16 @@ impl<'a> Topics<'a> {
             })
     }
 
-    fn nearest(&mut self, client: &Client, name: &str) -> Option<&'a str> {
-        self.searches_left = self.searches_left.checked_sub(1)?;
+    fn begin_search(&mut self) -> Result<(), SearchSkipped> {
+        self.has_skipped = self.searches_left == 0;
+        self.searches_left = self.searches_left.checked_sub(1).ok_or(SearchSkipped)?;
+        Ok(())
+    }
+
+    fn nearest(&mut self, client: &Client, name: &str) -> Result<Option<&'a str>, SearchSkipped> {
+        self.begin_search()?;
         let names = self.evidence.snapshot.image.topics().map(|topic| topic.name.as_str());
-        nearest(name, &names.filter(|name| self.may_describe(client, name)).collect::<Vec<_>>())
+        Ok(nearest(name, &names.filter(|name| self.may_describe(client, name)).collect::<Vec<_>>()))
     }
 
     /// Diagnoses a denied name that does not exist, and is a misspelling of a topic that the client may use.
@@ -60,7 +78,16 @@ impl<'a> Topics<'a> {
         if self.evidence.snapshot.image.topic(name).is_some() {
             return None;
         }
-        let meant = self.nearest(client, name).filter(|meant| is_misspelling(name, meant))?;
+        let Ok(meant) = self.nearest(client, name) else {
+            let cause = format!("It is denied the topic {name}, which does not exist.");
+            return Some(diagnosis(
+                "unknown_topic",
+                cause,
+                UNCHECKED,
+                Some(Suggestion::WhyClient(&client.key.client_id)),
+            ));
+        };
+        let meant = meant.filter(|meant| is_misspelling(name, meant))?;
         let cause = format!("It is denied the topic {name}, which does not exist. It may use {meant}.");
         let remedy = format!(
             "Correct the name in the client (did it mean {meant}?). A new topic would need an ACL too."
@@ -97,14 +124,15 @@ impl<'a> Topics<'a> {
                 "Kafka Streams creates such topics itself, with the partitions that it needs. Check that the application's source topics exist, and that it may create topics that begin with its {APPLICATION_ID}."
             );
             (remedy, None)
-        } else {
-            let meant = self.nearest(client, name);
+        } else if let Ok(meant) = self.nearest(client, name) {
             let hint = meant.map_or_default(|meant| format!(" (did it mean {meant}?)"));
             // To create a misspelt topic would only hide the error.
             let create = meant
                 .is_none_or(|meant| !is_misspelling(name, meant))
                 .then_some(Suggestion::CreateTopic(name));
             (format!("Correct the name in the client{hint}, or create the topic."), create)
+        } else {
+            (UNCHECKED.to_owned(), Some(Suggestion::WhyClient(&client.key.client_id)))
         };
         Some(diagnosis("unknown_topic", cause, remedy, suggestion))
     }
@@ -155,7 +183,7 @@ impl<'a> Topics<'a> {
         if let Some(known) = self.originals.get(&*topic.name) {
             return *known;
         }
-        self.searches_left = self.searches_left.checked_sub(1)?;
+        self.begin_search().ok()?;
         let number = |topic: &Topic| topic.partitions.first().map(|partition| partition.group);
         let mut older =
             self.evidence.snapshot.image.topics().map(|it| &**it).filter(|it| number(it) < number(topic));

@@ -3,10 +3,11 @@
 //! Must never: advise skipping a record unless the consumer is known to be stuck.
 
 use chronik_admin_types::units::{count, duration, seconds_between};
+use chronik_admin_types::v1::HOT_PARTITION;
 
 use super::{Assessment, Finding, Gravity, STUCK_MS};
 use crate::advice::{
-    AUTO_OFFSET_RESET, MAX_POLL_INTERVAL, MAX_POLL_RECORDS, SESSION_TIMEOUT, Suggestion, diagnosis,
+    AUTO_OFFSET_RESET, GROUP_ID, MAX_POLL_INTERVAL, MAX_POLL_RECORDS, SESSION_TIMEOUT, Suggestion, diagnosis,
 };
 
 /// What a consumer does. `since_ms` is the start of the wait for a commit, and `interval_ms` is `max.poll.interval.ms`.
@@ -37,12 +38,21 @@ pub(super) enum Condition {
     Retrying { since_ms: i64, offset: i64, reads: u64 },
     /// It keeps restarting at the same offset.
     Crashing { since_ms: i64, offset: i64, reads: u64 },
+    /// It keeps restarting just after its first records, and the group has no committed offset.
+    CrashingEarly { offset: i64, reads: u64 },
+    /// It had no committed offset, and began after this many offsets of the log.
+    BeganAtEnd { offset: i64, skipped: u64 },
+    /// The members belong to several users, or have unrelated client ids.
+    SharedGroup { has_several_users: bool },
+    /// It advances and falls behind, in a partition that gets this percentage of the topic's records.
+    HotPartition { lag: u64, percent: u64, partitions: u64 },
     /// It keeps reading the same offset, and the group has no committed offset.
     Rereading { offset: i64, reads: u64 },
     /// It reads, and the group has no committed offset.
     NeverCommitted { since_ms: i64 },
-    /// It advances and falls behind. The group can grow if a member has several partitions.
-    Slow { lag: u64, oldest_ms: i64, members: u64, idle_members: u64, can_grow: bool },
+    /// It advances and falls behind. The group can grow if that member lags in several partitions. It is alone if the
+    /// topic has further partitions, and none of them lags.
+    Slow { lag: u64, oldest_ms: i64, members: u64, idle_members: u64, can_grow: bool, is_alone: bool },
     /// Some members have no partition.
     IdleMembers { members: u64, idle_members: u64 },
 }
@@ -58,7 +68,10 @@ impl Condition {
             Self::Hung { .. } | Self::Disconnected { .. } | Self::Rebalancing { .. } => "consumer_stuck",
             Self::Evicted { .. } | Self::Silent { .. } | Self::Overdue { .. } => "consumer_evicted",
             Self::Retrying { .. } => "consumer_retrying",
-            Self::Crashing { .. } => "consumer_crashing",
+            Self::Crashing { .. } | Self::CrashingEarly { .. } => "consumer_crashing",
+            Self::BeganAtEnd { .. } => "began_at_end",
+            Self::SharedGroup { .. } => "shared_group",
+            Self::HotPartition { .. } => HOT_PARTITION,
             Self::Rereading { .. } | Self::NeverCommitted { .. } => "never_committed",
             Self::Slow { idle_members: 0, .. } => "consumer_slow",
             Self::Slow { .. } | Self::IdleMembers { .. } => "more_consumers_than_partitions",
@@ -81,8 +94,10 @@ impl Condition {
                     Gravity::Problem
                 }
             }
-            Self::Slow { .. } => Gravity::Problem,
+            Self::Slow { .. } | Self::HotPartition { .. } | Self::CrashingEarly { .. } => Gravity::Problem,
             Self::Uncommitted { .. }
+            | Self::BeganAtEnd { .. }
+            | Self::SharedGroup { .. }
             | Self::Pausing { .. }
             | Self::Paused { .. }
             | Self::Retrying { .. }
@@ -157,6 +172,22 @@ impl Condition {
                 waits(since_ms),
                 count(reads, "time")
             ),
+            Self::CrashingEarly { offset, reads } => format!(
+                "Group {group} has never committed an offset. Its consumer has started over at offset {offset} of {partition} {}, and has ended just after its first records each time, so it fails on that record or on one after it.",
+                count(reads, "time")
+            ),
+            Self::BeganAtEnd { offset, skipped } => format!(
+                "Group {group} had no committed offset in {partition}, and began at offset {offset}, so it has not read the {} before that. Either it should read only new records, or {AUTO_OFFSET_RESET} still has its default, latest.",
+                count(skipped, "offset")
+            ),
+            Self::SharedGroup { has_several_users } => format!(
+                "The members of group {group} {}. Either they are one application, or several applications share the group, and each gets only a part of the records.",
+                if has_several_users { "log in as different users" } else { "have unrelated client ids" }
+            ),
+            Self::HotPartition { lag, percent, partitions } => format!(
+                "Group {group} falls behind in {partition}, by {} so far. Of the {partitions} partitions of its topic, that one gets {percent}% of the records, and only one member can read it.",
+                count(lag, "record")
+            ),
             Self::Rereading { offset, reads } => format!(
                 "Group {group} has never committed an offset, and its consumer has started over at offset {offset} of {partition} {}. Either it reads from the beginning on purpose, as a cache does, or it does not commit, or it fails on a record before its first commit.",
                 count(reads, "time")
@@ -200,9 +231,14 @@ impl Condition {
             Self::Overdue { interval_ms: None, .. } => format!("Process records faster, or {limit}."),
             Self::Overdue { .. } => format!("Process records faster, or {longer}."),
             Self::Crashing { .. } => "Find the error and the record's offset in the application's log, and correct the application. If the record cannot be processed, stop the consumers and pass over it with chronikctl group skip.".to_owned(),
+            Self::CrashingEarly { .. } => "Find the error and the record's offset in the application's log, and correct the application.".to_owned(),
+            Self::BeganAtEnd { .. } => format!("To read them, set {AUTO_OFFSET_RESET} to earliest, and move the group with chronikctl group reset-offsets --to-earliest."),
+            Self::SharedGroup { .. } => format!("If each should get all records, give each its own {GROUP_ID}."),
+            Self::HotPartition { .. } => "Have the producers spread these records over more keys or partitions, or process them faster. Further consumers would stay idle.".to_owned(),
             Self::Retrying { .. } | Self::Rereading { .. } => "The application's log shows whether it fails.".to_owned(),
             Self::NeverCommitted { .. } => "If it should continue after a restart, check that it commits offsets.".to_owned(),
             Self::Slow { can_grow: true, .. } => "Add consumers to the group, or process records faster.".to_owned(),
+            Self::Slow { is_alone: true, .. } => "Find out why this member is slower than the others, or why its records take longer.".to_owned(),
             Self::Slow { .. } => "Process records faster, or add partitions and consumers for them. New partitions change the partition of each key.".to_owned(),
             Self::IdleMembers { .. } => "Each partition has one consumer, so further consumers need further partitions.".to_owned(),
         }
@@ -213,9 +249,11 @@ impl Finding<'_> {
     pub(super) fn assess(self, group: &str, now_ms: i64) -> Assessment {
         let Self { condition, partition, clients } = self;
         let suggestion = match (condition, partition) {
-            (Condition::Crashing { offset, .. }, Some((topic, index))) => {
-                Suggestion::ShowRecords(topic, index, offset)
-            }
+            (
+                Condition::Crashing { offset, .. } | Condition::CrashingEarly { offset, .. },
+                Some((topic, index)),
+            ) => Suggestion::ShowRecords(topic, index, offset),
+            (Condition::HotPartition { .. }, Some((topic, index))) => Suggestion::WhyPartition(topic, index),
             _ => Suggestion::DescribeGroup(group),
         };
         let partition = partition.map_or_default(|(topic, index)| format!("{topic}-{index}"));

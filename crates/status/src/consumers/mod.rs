@@ -9,6 +9,7 @@
 mod commits;
 mod condition;
 mod isolation;
+mod setup;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -36,6 +37,9 @@ const CLOSED_MAX_AGE_MS: i64 = 60 * 60_000;
 /// The most assessments of one group, and the most clients of one assessment.
 const MAX_PER_GROUP: usize = 5;
 const MAX_CLIENTS: usize = 32;
+/// A partition is hot if it gets this percentage of its topic's records, or this multiple of an equal share.
+const HOT_PERCENT: u64 = 75;
+const HOT_FACTOR: u64 = 4;
 /// The most partitions that are examined of a group without committed offsets.
 const MAX_UNCOMMITTED: usize = 16;
 
@@ -135,6 +139,8 @@ struct Subject<'a> {
     stalls: Vec<Stall<'a>>,
     /// Some present and former partitions of a group without committed offsets, with their members.
     uncommitted: BTreeMap<PartitionId, Option<Member<'a>>>,
+    /// Some partitions in which its consumers have recently begun without a committed offset.
+    new_partitions: BTreeSet<PartitionId>,
     /// The eviction that an earlier coordinator has stored, unless a consumer has used the group since.
     inherited: Option<&'a ConsumerEviction>,
 }
@@ -177,11 +183,12 @@ impl<'a> Subject<'a> {
                 uncommitted.entry((topic.id, *index)).or_insert(member);
             }
         }
-        Self { group, participants, stalls: stalls.collect(), uncommitted, inherited }
+        let new_partitions = setup::new_partitions(&participants, image, now_ms);
+        Self { group, participants, stalls: stalls.collect(), uncommitted, new_partitions, inherited }
     }
 
     fn needs_readers(&self) -> bool {
-        !self.stalls.is_empty() || !self.group.has_offsets
+        !self.stalls.is_empty() || !self.group.has_offsets || !self.new_partitions.is_empty()
     }
 
     /// The stems of the client ids of its present and former members.
@@ -269,8 +276,9 @@ impl<'a> Examination<'a> {
         let subjects = || self.subjects.iter().filter(|it| it.needs_readers());
         let stems: BTreeSet<_> = subjects().flat_map(Subject::stems).map(str::to_owned).collect();
         let stalled = subjects().flat_map(|it| &it.stalls).map(|stall| stall.id);
-        let partitions =
-            stalled.chain(subjects().flat_map(|it| &it.uncommitted).map(|(id, _)| *id)).collect();
+        let without_offsets =
+            subjects().flat_map(|it| it.uncommitted.keys().chain(&it.new_partitions)).copied();
+        let partitions = stalled.chain(without_offsets).collect();
         (!stems.is_empty()).then_some(ConsumerSelection::Readers { stems, partitions })
     }
 
@@ -295,6 +303,8 @@ impl<'a> Examination<'a> {
                 findings.extend(stalls::never_committed(subject, &readers, self.image, now_ms));
             }
             findings.extend(capacity(subject, trends, now_ms));
+            findings.extend(setup::began_at_end(subject, &readers, self.image));
+            findings.extend(setup::shared_group(subject));
             let mut assessments: Vec<_> =
                 findings.into_iter().map(|it| it.assess(subject.group.name, now_ms)).collect();
             assessments.sort_by_key(|it| it.gravity);
@@ -311,12 +321,24 @@ fn capacity<'a>(subject: &Subject<'a>, trends: &Trends, now_ms: i64) -> Option<F
     let slow = group.partitions.iter().filter(|it| trends.falls_behind(group.name, it, now_ms));
     if let Some(partition) = slow.min_by_key(|it| it.first_unread_ms) {
         let member = group.members.iter().find(|it| Some(it.id) == partition.member_id.as_deref())?;
-        let condition = Condition::Slow {
-            lag: partition.lag?.unsigned_abs(),
-            oldest_ms: partition.first_unread_ms?,
-            members,
-            idle_members,
-            can_grow: group.members.iter().any(|it| it.assignment.len() > 1),
+        let assigned = group.members.iter().flat_map(|it| it.assignment);
+        let partitions = assigned.filter(|(topic, _)| *topic == partition.topic).count() as u64;
+        let lagging = || group.partitions.iter().filter(|it| trends.lags(group.name, it));
+        let can_grow = lagging().filter(|it| it.member_id == partition.member_id).count() > 1;
+        let is_alone = partitions > 1 && lagging().filter(|it| it.topic == partition.topic).count() == 1;
+        let is_hot =
+            |percent: &u64| partitions > 1 && *percent >= HOT_PERCENT.min(HOT_FACTOR * 100 / partitions);
+        let lag = partition.lag?.unsigned_abs();
+        let condition = match trends.percent_of_topic(group.name, partition).filter(is_hot) {
+            Some(percent) => Condition::HotPartition { lag, percent, partitions },
+            None => Condition::Slow {
+                lag,
+                oldest_ms: partition.first_unread_ms?,
+                members,
+                idle_members,
+                can_grow,
+                is_alone,
+            },
         };
         let clients = subject.clients(|id| id == member.name());
         return Some(Finding {

@@ -24,6 +24,9 @@ const IDLE_MIN_AGE_MS: i64 = 8 * 60_000;
 /// A loop has read the same offset this often, and last within the maximum age.
 const MIN_LOOP_READS: u64 = 3;
 const LOOP_MAX_AGE_MS: i64 = 6 * 60_000;
+/// A consumer that fails on its first records ends within this time of reading them, and is restarted within the pause.
+const EARLY_END_MS: i64 = 1_500;
+const RESTART_MAX_PAUSE_MS: i64 = 45_000;
 /// A member without any commit is mentioned after this time. Streams commits every 30 seconds.
 const UNCOMMITTED_MIN_AGE_MS: i64 = 45_000;
 /// The most stalled members of one group that are explained. Each takes time in proportion to the group's connections.
@@ -64,7 +67,7 @@ pub(super) fn explain<'a>(
 }
 
 impl<'r> Readers<'r> {
-    fn of(&self, subject: &Subject<'_>) -> Vec<&'r ConsumerConnection> {
+    pub(super) fn of(&self, subject: &Subject<'_>) -> Vec<&'r ConsumerConnection> {
         let stems = if subject.needs_readers() { subject.stems() } else { [].into() };
         let principals: BTreeSet<_> =
             subject.participants.iter().map(|it| &it.connection.key.principal).collect();
@@ -322,6 +325,31 @@ fn pause(
     })
 }
 
+/// Whether the last runs have ended just after their first records, and were restarted at once. A cache works on after
+/// it has read, and a scheduled job waits for its next run.
+fn ends_at_once(
+    subject: &Subject<'_>,
+    readers: &[&ConsumerConnection],
+    (id, offset): (PartitionId, i64),
+) -> bool {
+    let run = |reader: &&ConsumerConnection| {
+        let first = reader.state.position(id)?.first.filter(|read| read.offset == offset)?;
+        Some((first.at_ms, reader.state.closed_ms?))
+    };
+    let mut runs: Vec<_> = readers.iter().filter_map(run).collect();
+    runs.sort_unstable();
+    // A client can take seconds to close its connections, so its departure from the group counts too.
+    let departures: Vec<_> = subject.participants.iter().filter_map(|it| it.membership.departure).collect();
+    let is_short = |(read_ms, closed_ms): &(i64, i64)| {
+        let left = departures.iter().map(|it| it.at_ms).filter(|at_ms| at_ms >= read_ms);
+        left.fold(*closed_ms, i64::min) - read_ms < EARLY_END_MS
+    };
+    runs.last_chunk::<{ MIN_LOOP_READS as usize }>().is_some_and(|last| {
+        last.iter().all(is_short)
+            && last.array_windows().all(|[one, next]| next.0 - one.1 < RESTART_MAX_PAUSE_MS)
+    })
+}
+
 /// Explains a group that has read records and has no committed offset.
 pub(super) fn never_committed<'a>(
     subject: &Subject<'a>,
@@ -346,6 +374,8 @@ pub(super) fn never_committed<'a>(
                 None,
                 if is_failing {
                     Condition::Crashing { since_ms, offset, reads }
+                } else if ends_at_once(subject, &all, (id, offset)) {
+                    Condition::CrashingEarly { offset, reads }
                 } else {
                     Condition::Rereading { offset, reads }
                 },

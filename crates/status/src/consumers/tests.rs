@@ -22,6 +22,8 @@ struct Script {
     is_reported_elsewhere: bool,
     /// The metadata, with the evictions that the assessments have stored.
     image: std::cell::RefCell<Option<MetadataImage>>,
+    /// The client ids of further members, which have `orders-1` and `orders-2`.
+    others: Vec<&'static str>,
 }
 
 impl Script {
@@ -31,14 +33,14 @@ impl Script {
 
     fn join_with(&mut self, second: i64, interval_secs: i64) -> &mut Self {
         self.open.note_member("billing", Some(interval_secs * 1000), second * 1000);
-        self.open.note_offset_fetch("billing", "orders", &[0]);
+        self.open.note_offsets("billing", "orders", [(0, if self.has_no_offsets { -1 } else { COMMITTED })]);
         self.is_member = true;
         self
     }
 
     fn fetch(&mut self, second: i64, offset: i64) -> &mut Self {
         self.open.note_fetch(false, second * 1000);
-        self.open.note_position(ORDERS, offset, true, second * 1000);
+        self.open.note_position(ORDERS, offset, 0, true, second * 1000);
         self
     }
 
@@ -78,9 +80,12 @@ impl Script {
     fn assess(&self, position: &GroupPartition, second: i64, trends: &mut Trends) -> String {
         let (assignment, mut image) = ([("orders".to_owned(), 0)], self.image.take().unwrap_or_else(image));
         let member = Member { id: "member", client_id: "app", host: "/10.0.0.1", assignment: &assignment };
+        let assignments = [1, 2].map(|index| [("orders".to_owned(), index)]);
+        let others = self.others.iter().zip(&assignments);
+        let others = others.map(|(id, assignment)| Member { id, client_id: id, assignment, ..member });
         let groups = [Group {
             name: "billing",
-            members: Vec::from_iter(self.is_member.then_some(member)),
+            members: self.is_member.then_some(member).into_iter().chain(others).collect(),
             partitions: Vec::from_iter((!self.has_no_offsets).then_some(position)),
             has_offsets: !self.has_no_offsets,
             is_settled: true,
@@ -135,7 +140,7 @@ fn a_consumer_that_keeps_fetching_is_not_stuck() {
 fn the_fetches_of_other_partitions_are_no_evidence_of_a_pause_while_a_node_is_missing() {
     let mut script = Script::default();
     script.join(0).open.note_fetch(false, 199_000);
-    script.open.note_position((ORDERS.0, 1), 9, true, 199_000);
+    script.open.note_position((ORDERS.0, 1), 9, 0, true, 199_000);
     assert!(script.at(200).starts_with("Observation"));
     (script.lacks_a_node, script.is_reported_elsewhere) = (true, true);
     assert_eq!(script.at(200), "Stuck consumer_stuck");
@@ -283,4 +288,50 @@ fn an_eviction_survives_a_change_of_coordinator_until_a_consumer_returns() {
     let mut stopped = evicted();
     assert_eq!(stopped.close(330).at(340), "");
     assert_eq!(stopped.change_coordinator().at(350), "", "its process had ended");
+}
+
+#[test]
+fn a_partition_with_all_records_is_no_reason_to_add_consumers() {
+    let (mut script, mut trends) =
+        (Script { others: vec!["app", "app"], ..Script::default() }, Trends::default());
+    script.join(0);
+    let assess =
+        |second| script.assess(&position(second / 4, second, second / 4, second), second, &mut trends);
+    assert_eq!([100, 120, 140].map(assess)[2], "Problem hot_partition");
+}
+
+#[test]
+fn a_new_group_that_begins_after_the_first_record_is_mentioned() {
+    for (offset, expected) in [(0, ""), (100, "Observation began_at_end")] {
+        let mut script = Script { has_no_offsets: true, ..Script::default() };
+        assert_eq!(script.join(0).fetch(1, offset).at(5), expected);
+    }
+    assert_eq!(Script::default().join(0).fetch(1, COMMITTED).at(5), "", "it has continued at its offset");
+}
+
+#[test]
+fn members_with_unrelated_client_ids_are_mentioned() {
+    for (other, expected) in [("app-7f9c5-xkqzp", ""), ("app-b", ""), ("audit", "Observation shared_group")] {
+        let mut script = Script { others: vec![other], ..Script::default() };
+        assert_eq!(script.join(0).fetch(1, 5).at(5), expected, "{other}");
+    }
+}
+
+#[test]
+fn a_consumer_that_keeps_leaving_at_its_first_records_is_crashing() {
+    for (lifetime, pause, expected) in [
+        (1, 3, "Problem consumer_crashing"),
+        (6, 3, "Observation never_committed"),
+        (1, 100, "Observation never_committed"),
+    ] {
+        let mut script = Script { has_no_offsets: true, ..Script::default() };
+        for start in (0..3).map(|run| run * (lifetime + pause)) {
+            script
+                .join(start)
+                .fetch(start, 0)
+                .leave(start + lifetime, LeaveReason::Unstated)
+                .close(start + lifetime);
+        }
+        assert_eq!(script.at(3 * (lifetime + pause)), expected);
+    }
 }

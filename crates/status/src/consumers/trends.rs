@@ -26,6 +26,8 @@ struct Sample {
     /// The age of the first unread record at the commit.
     delay_ms: i64,
     lag: i64,
+    /// The end offset of the partition, and the sum of those in which the group has an offset in its topic.
+    ends: (i64, i64),
 }
 
 /// The results of a coordinator's earlier assessments.
@@ -36,11 +38,12 @@ pub struct Trends {
     pub(super) habits: Habits,
 }
 
-fn sample(partition: &GroupPartition) -> Option<Sample> {
+fn sample(partition: &GroupPartition, topic_end: i64) -> Option<Sample> {
     partition.member_id.as_ref()?;
     let committed_ms = partition.committed_since_ms?;
     let delay_ms = committed_ms.saturating_sub(partition.first_unread_ms?);
-    (delay_ms >= STALLED_MS).then_some(Sample { committed_ms, delay_ms, lag: partition.lag? })
+    let ends = (partition.high_watermark?, topic_end);
+    (delay_ms >= STALLED_MS).then_some(Sample { committed_ms, delay_ms, lag: partition.lag?, ends })
 }
 
 pub(super) fn key(group: &str, partition: &GroupPartition) -> Key {
@@ -51,8 +54,13 @@ impl Trends {
     /// Samples the partitions that lag, and forgets the others.
     pub(super) fn update<'a>(&mut self, groups: impl Iterator<Item = &'a Group<'a>>) {
         let mut before = std::mem::take(&mut self.lagging);
-        let all = groups.flat_map(|group| group.partitions.iter().map(|it| (group.name, *it)));
-        let lagging = all.filter_map(|(group, it)| sample(it).map(|new| (key(group, it), new)));
+        let topics = groups.flat_map(|group| {
+            group.partitions.chunk_by(|a, b| a.topic == b.topic).map(|it| (group.name, it))
+        });
+        let lagging = topics.flat_map(|(group, partitions)| {
+            let end = partitions.iter().map(|it| it.high_watermark).sum::<Option<i64>>();
+            partitions.iter().filter_map(move |it| sample(it, end?).map(|new| (key(group, it), new)))
+        });
         for (key, new) in lagging.take(MAX_PARTITIONS) {
             let mut samples = before.remove(&key).unwrap_or_default();
             if samples.back().is_none_or(|last| new.committed_ms - last.committed_ms >= SAMPLE_INTERVAL_MS) {
@@ -65,13 +73,25 @@ impl Trends {
         }
     }
 
+    /// Whether the partition's oldest unread record was old at its last commit.
+    pub(super) fn lags(&self, group: &str, partition: &GroupPartition) -> bool {
+        self.lagging.contains_key(&key(group, partition))
+    }
+
+    /// The percentage of its topic's new records that a lagging partition has got during its samples.
+    pub(super) fn percent_of_topic(&self, group: &str, partition: &GroupPartition) -> Option<u64> {
+        let samples = self.lagging.get(&key(group, partition))?;
+        let ((own, all), (own_before, all_before)) = (samples.back()?.ends, samples.front()?.ends);
+        u64::try_from(((own - own_before) * 100).checked_div(all - all_before)?).ok()
+    }
+
     /// Whether the partition's consumer advances, is a minute behind, and keeps falling further behind.
     pub(super) fn falls_behind(&self, group: &str, partition: &GroupPartition, now_ms: i64) -> bool {
         let is_behind = |it: Sample| now_ms - it.committed_ms < STUCK_MS && it.delay_ms >= STUCK_MS;
         let grows = |(one, next): (&Sample, &Sample)| {
             next.lag > one.lag && next.delay_ms.saturating_sub(one.delay_ms) >= MIN_GROWTH_MS
         };
-        sample(partition).is_some_and(is_behind)
+        sample(partition, 0).is_some_and(is_behind)
             && self
                 .lagging
                 .get(&key(group, partition))

@@ -5,7 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chronik_admin_types::v1::{TrafficFlow, TrafficKind, TrafficPath};
+use chronik_admin_types::v1::{OTHER_NAME, TrafficFlow, TrafficKind, TrafficPath};
+
+use crate::measurements::{Measure, SeriesKey};
 
 /// After this time, traffic counts half as much in a rate.
 const HALF_LIFE: Duration = Duration::from_mins(1);
@@ -15,8 +17,8 @@ pub(super) const RETENTION: Duration = Duration::from_hours(1);
 pub(super) const MAX_FLOWS: usize = 5000;
 /// The most counters of topics, and of clients. The help texts of the metrics name this number too.
 pub(super) const MAX_COUNTERS: usize = 500;
-/// The name of all further topics or clients.
-const OTHERS: &str = "(other)";
+/// The most counters of the usage of topics, and of principals.
+const MAX_USAGE_COUNTERS: usize = 2000;
 
 #[derive(Debug, Default)]
 struct Meter {
@@ -33,6 +35,8 @@ pub struct Meters {
     pairs: BTreeMap<TrafficPath, u64>,
     topics: BTreeMap<(TrafficKind, String), Meter>,
     clients: BTreeMap<(TrafficKind, String), Meter>,
+    /// The traffic of topics and of principals with clients, by [`Measure::BytesIn`] or [`Measure::BytesOut`].
+    usage: [BTreeMap<(Measure, String), Meter>; 2],
 }
 
 /// The counters for the metrics, in bytes.
@@ -44,6 +48,10 @@ pub struct Counters {
     pub topics: Vec<([String; 2], u64)>,
     /// The traffic between different racks, by kind and client id.
     pub clients: Vec<([String; 2], u64)>,
+    /// The bytes in and out, by topic.
+    pub topic_usage: [Vec<([String; 1], u64)>; 2],
+    /// The bytes in and out, by principal.
+    pub principal_usage: [Vec<([String; 1], u64)>; 2],
 }
 
 impl Meters {
@@ -59,6 +67,7 @@ impl Meters {
         self.flows.retain(|_, meter| age(meter));
         self.topics.retain(|_, meter| age(meter));
         self.clients.retain(|_, meter| age(meter));
+        self.usage.iter_mut().for_each(|table| table.retain(|_, meter| age(meter)));
         for (path, bytes) in traffic {
             let count = |meter: &mut Meter| {
                 meter.bytes += bytes;
@@ -69,11 +78,20 @@ impl Meters {
             for (table, name) in [(&mut self.topics, &path.topic), (&mut self.clients, &path.client_id)] {
                 if let Some(name) = name.as_ref().filter(|_| path.crosses_racks() == Some(true)) {
                     count(meter(table, MAX_COUNTERS, (path.kind, name.clone()), |(kind, _)| {
-                        (*kind, OTHERS.into())
+                        (*kind, OTHER_NAME.into())
                     }));
                 }
             }
             count(meter(&mut self.flows, MAX_FLOWS, path, TrafficPath::pair));
+        }
+    }
+
+    /// Records the bytes that a principal has written to a topic or read from it.
+    pub fn record_usage(&mut self, measure: Measure, key: &SeriesKey, bytes: u64) {
+        for (table, name) in self.usage.iter_mut().zip([&key.topic, &key.owner]) {
+            let others = |(measure, _): &(Measure, String)| (*measure, OTHER_NAME.into());
+            let meter = meter(table, MAX_USAGE_COUNTERS, (measure, name.clone()), others);
+            (meter.bytes, meter.idle) = (meter.bytes + bytes, Duration::ZERO);
         }
     }
 
@@ -101,7 +119,13 @@ impl Meters {
             let [from, to] = [&path.from_rack, &path.to_rack].map(|rack| rack.clone().unwrap_or_default());
             ([path.kind.name().into(), from, to], *bytes)
         });
-        Counters { pairs: pairs.collect(), topics, clients }
+        let [topic_usage, principal_usage] = self.usage.each_ref().map(|table| {
+            [Measure::BytesIn, Measure::BytesOut].map(|direction| {
+                let selected = table.iter().filter(|((measure, _), _)| *measure == direction);
+                selected.map(|((_, name), meter)| ([name.clone()], meter.bytes)).collect()
+            })
+        });
+        Counters { pairs: pairs.collect(), topics, clients, topic_usage, principal_usage }
     }
 }
 

@@ -31,7 +31,7 @@ use super::read_replicas::about_read_replicas;
 use super::tasks::about_tasks;
 use super::tolerance::about_tolerance;
 use super::transactions::about_transactions;
-use super::volumes::{about_free_space, about_rejected_records, about_volume_faults};
+use super::volumes::{about_forecasts, about_free_space, about_rejected_records, about_volume_faults};
 use crate::ClusterSnapshot;
 
 /// Objects named in a finding.
@@ -386,6 +386,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     about_rejected_records(findings, snapshot);
     about_the_archive(findings, snapshot);
     about_free_space(findings, snapshot, &members().collect::<Vec<_>>());
+    about_forecasts(findings, snapshot);
     about_clocks(findings, snapshot);
     about_membership(findings, snapshot);
     let expires_within =

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use chronik_admin_types::v1::NodeView;
+use chronik_admin_types::v1::{NodeInfo, NodeView};
 use chronik_admin_types::{NodeState, Role};
 
 use crate::ClusterSnapshot;
@@ -108,6 +108,23 @@ fn node(
         produce_p99_us: report.and_then(|s| s.produce_p99_us),
         commit_p99_us: report.and_then(|s| s.commit_p99_us),
         fsync_p99_us: report.and_then(|s| s.fsync_p99_us),
+        disk_full_in_seconds: report.and_then(|s| s.forecast.as_ref()?.full_in_seconds),
         certificate_expires_ms: report.and_then(|s| s.certificate_expires_ms),
     }
+}
+
+/// Returns the views of all nodes with the details that only their list has.
+pub fn node_infos(snapshot: &ClusterSnapshot) -> Vec<NodeInfo> {
+    let info = |node: NodeView| {
+        let report = snapshot.reports.get(&node.node_id).map(|report| &report.node);
+        let listeners = snapshot.image.broker(node.node_id).into_iter().flat_map(|broker| &broker.listeners);
+        NodeInfo {
+            listeners: listeners.map(|(name, address)| (name.clone(), address.to_string())).collect(),
+            disk_growth_bytes_per_second: report.and_then(|it| it.forecast.as_ref()).map(|it| it.growth),
+            optimised: report.and_then(|it| it.is_optimised),
+            configuration_warnings: report.map_or_default(|it| it.configuration_warnings.clone()),
+            node,
+        }
+    };
+    nodes(snapshot).into_iter().map(info).collect()
 }

@@ -89,10 +89,18 @@ pub fn visible_health<P: Borrow<PartitionView>>(
         }
         match own.0.iter().find(|own| own.code == finding.code) {
             Some(own) => Some(Finding { since_ms: finding.since_ms, ..own.clone() }),
-            None => (finding.severity > Severity::Info).then(|| withheld(finding)),
+            None => past_finding(finding),
         }
     };
     HealthReport { findings: report.findings.iter().filter_map(visible).collect(), ..*report }
+}
+
+/// The part of a recorded finding that a bound caller sees. It cannot be made again from the visible objects.
+pub(crate) fn past_finding(finding: &Finding) -> Option<Finding> {
+    if finding.code.visibility() == FindingVisibility::Whole {
+        return Some(finding.clone());
+    }
+    (finding.severity > Severity::Info).then(|| withheld(finding))
 }
 
 fn withheld(finding: &Finding) -> Finding {

@@ -2,13 +2,17 @@
 //!
 //! Must never: advise anything that deletes data on a volume that may return.
 
+use chronik_admin_types::units::{bytes, duration};
 use chronik_admin_types::v1::{Affected, FindingCode, NodeView};
 use chronik_config::HealthLimits;
 use chronik_metadata::BrokerId;
 use chronik_raft::liveness::{VolumeHealth, VolumeState};
 
 use super::health::Findings;
-use crate::{ClusterSnapshot, VolumeReport};
+use crate::{ClusterSnapshot, GrowthReport, VolumeReport};
+
+/// A disk that will be full within so many seconds is a finding.
+const FILLING_SECONDS: u64 = 6 * 3600;
 
 const FAULTS: [(VolumeState, FindingCode, &str); 4] = [
     (VolumeState::Failed, FindingCode::VolumeFailed, "check the disk and the kernel log"),
@@ -99,6 +103,35 @@ pub(super) fn about_rejected_records(findings: &mut Findings, snapshot: &Cluster
     );
 }
 
+/// `health.disk_low_percent = 0` turns off this warning too.
+pub(super) fn about_forecasts(findings: &mut Findings, snapshot: &ClusterSnapshot) {
+    let forecasts = snapshot.reports.iter().filter_map(|(node, report)| {
+        let forecast = report.node.forecast.as_ref()?;
+        Some((forecast.full_in_seconds.filter(|it| *it < FILLING_SECONDS)?, *node, &forecast.causes))
+    });
+    let mut forecasts: Vec<_> = forecasts.filter(|_| snapshot.limits.disk_low_percent > 0).collect();
+    forecasts.sort_by_key(|(seconds, node, _)| (*seconds, *node));
+    let Some(&(seconds, _, causes)) = forecasts.first() else { return };
+    let describe = |seconds: u64, causes: &[GrowthReport]| {
+        let cause = |GrowthReport { topic, rate }: &GrowthReport| match topic {
+            Some(topic) => format!("topic {topic} grows by {}/s", bytes(*rate)),
+            None => format!("files other than the node's grow by {}/s", bytes(*rate)),
+        };
+        let causes: Vec<_> = causes.iter().map(cause).collect();
+        format!("full in {}, because {}", duration(seconds.div_ceil(60) * 60), causes.join(", "))
+    };
+    let has_topic = causes.first().is_some_and(|cause| cause.topic.is_some());
+    findings.add(
+        FindingCode::DiskFilling,
+        forecasts
+            .iter()
+            .map(|(seconds, node, causes)| Affected::node(*node).with(describe(*seconds, causes)))
+            .collect(),
+        |n| format!("{n} with a disk that will be {}", describe(seconds, causes)),
+        if has_topic { "traffic --by topic --since 10m" } else { "node list -o wide" },
+    );
+}
+
 pub(super) fn about_free_space(findings: &mut Findings, snapshot: &ClusterSnapshot, members: &[&NodeView]) {
     let HealthLimits { disk_low_percent, disk_full_percent } = snapshot.limits;
     let mut remaining = members.to_vec();
@@ -145,6 +178,20 @@ mod tests {
             (known.node.disk_free, known.node.disk_total) = (Some(free), Some(100));
         });
         snapshot
+    }
+
+    #[test]
+    fn a_disk_that_will_be_full_soon_is_a_finding_with_its_causes() {
+        let mut snapshot = cluster_snapshot();
+        let causes = [(Some("orders".into()), 3 << 20), (None, 1 << 20)];
+        let causes = Vec::from(causes.map(|(topic, rate)| GrowthReport { topic, rate }));
+        for (node, seconds) in [(1, FILLING_SECONDS), (2, 7200)] {
+            let forecast =
+                crate::ForecastReport { growth: 1, full_in_seconds: Some(seconds), causes: causes.clone() };
+            change_known(&mut snapshot, node, |known| known.node.forecast = Some(forecast));
+        }
+        let causes = "topic orders grows by 3.0 MiB/s, files other than the node's grow by 1.0 MiB/s";
+        assert_eq!(worst_finding(&snapshot), format!("disk_filling: node 2: full in 2 h, because {causes}"));
     }
 
     fn worst_finding(snapshot: &ClusterSnapshot) -> String {

@@ -14,9 +14,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
+use super::measured;
 use crate::draw::bars::bars;
-use crate::draw::layout::{Band, column, pair, whole};
-use crate::draw::lines::{Curve, Frame, chart};
+use crate::draw::layout::{Band, column, pair, renamed, whole};
+use crate::draw::lines::{Curve, Frame, chart, clock};
 use crate::draw::paragraphs::{Paragraph, height, paragraphs};
 use crate::draw::rule::rule;
 use crate::draw::table::{cell, shorten_cells};
@@ -35,6 +36,7 @@ pub(crate) enum Part {
     Culprit,
     Unread,
     Lag,
+    Measured(measured::Part),
     InFlight,
     Members,
     Partitions,
@@ -50,13 +52,23 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     let Some((group, detail)) = get(look, index) else { return Vec::new() };
     let said = 1 + height(&culprit(look, group, detail), width);
     let unread = column(Part::Unread, 5, 9);
-    let lag = column(Part::Lag, 5, 9);
+    let lag =
+        column(if measured::has_lag(look) { Part::Measured(measured::Part::Lag) } else { Part::Lag }, 5, 9);
     let mut bands = vec![whole(Part::Culprit, said, said)];
     if let Some(share) = detail.and_then(|detail| detail.share.as_ref()) {
         let ranges = share.partitions.iter().map(|one| one.in_flight.len()).sum::<usize>().min(10) as u16;
         bands.push(whole(Part::InFlight, 2 + ranges.min(2), 2 + ranges));
     }
-    bands.extend(if detail.is_some() { pair(width, unread, lag) } else { vec![vec![lag]] });
+    // A lag that grows is explained by its course and by the producers, so these come first.
+    let grows = measured::lag_growth_ms(look).is_some();
+    let usage = renamed(Vec::from_iter(measured::usage(look).filter(|_| grows)), Part::Measured);
+    match detail {
+        Some(_) if grows && width < 100 => {
+            bands.extend([vec![vec![lag]], usage, vec![vec![unread]]].concat());
+        }
+        Some(_) => bands.extend([pair(width, unread, lag), usage].concat()),
+        None => bands.extend([vec![vec![lag]], usage].concat()),
+    }
     if let Some(detail) = detail {
         let members = detail.members_detail.len() as u16;
         bands.push(whole(Part::Members, 2 + members.min(2), 2 + members.max(1)));
@@ -79,6 +91,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
             rule(buffer, area, &visible(&group.group), &note, false);
             paragraphs(buffer, inner, &culprit(look, group, detail));
         }
+        (Part::Measured(part), _) => measured::draw(look, part, buffer, area),
         (Part::Lag, _) => lag(look, group, buffer, area),
         (Part::Unread, Some(detail)) => unread(detail, buffer, area),
         (Part::InFlight, Some(detail @ GroupInfo { share: Some(share), .. })) => {
@@ -107,7 +120,11 @@ fn worst(detail: &GroupInfo) -> Option<&GroupPartition> {
 /// Returns the group's condition, and the notes on the records that its lag counts.
 fn culprit(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -> Vec<Paragraph> {
     let notes = detail.into_iter().flat_map(lag_notes).map(|note| Paragraph::new("", DIM, &note));
-    condition(look, group, detail).into_iter().chain(notes).collect()
+    let growth = measured::lag_growth_ms(look).map(|at_ms| {
+        let ago = duration(seconds_between(at_ms, look.data.now_ms));
+        Paragraph::new("", DIM, &format!("The lag began to grow at {} UTC, {ago} before.", clock(at_ms)))
+    });
+    condition(look, group, detail).into_iter().chain(growth).chain(notes).collect()
 }
 
 /// Says what holds the group up, if anything does.

@@ -7,6 +7,7 @@ mod changes;
 mod client;
 mod event;
 mod group;
+mod measured;
 mod node;
 mod operation;
 mod partition;
@@ -33,6 +34,7 @@ pub(crate) enum Detail {
     Raft(raft::Part),
     Client(client::Part),
     User(user::Part),
+    Principal(measured::Part),
     Event,
     Operation,
 }
@@ -50,6 +52,10 @@ pub(crate) fn bands(look: Look<'_>, width: u16) -> Vec<Band<Detail>> {
         View::Raft => renamed(raft::bands(look, index, width), Detail::Raft),
         View::Clients => renamed(client::bands(look, index, width), Detail::Client),
         View::Users => renamed(user::bands(look, index, width), Detail::User),
+        View::Traffic => renamed(
+            [measured::charts(look, width), Vec::from_iter(measured::usage(look))].concat(),
+            Detail::Principal,
+        ),
         View::Events => event::bands(look, index, width),
         View::Operations => operation::bands(look, index, width),
     }
@@ -66,6 +72,7 @@ pub(crate) fn draw(look: Look<'_>, detail: Detail, buffer: &mut Buffer, area: Re
         Detail::Raft(part) => raft::draw(look, index, part, buffer, area),
         Detail::Client(part) => client::draw(look, index, part, buffer, area),
         Detail::User(part) => user::draw(look, index, part, buffer, area),
+        Detail::Principal(part) => measured::draw(look, part, buffer, area),
         Detail::Event => event::draw(look, index, buffer, area),
         Detail::Operation => operation::draw(look, index, buffer, area),
     }

@@ -31,10 +31,10 @@ pub(crate) enum By {
 }
 
 impl By {
-    fn of(self, view: &PartitionView) -> f64 {
+    fn of(self, view: &PartitionView) -> Option<f64> {
         match self {
-            Self::Load => view.bytes_per_second.unwrap_or(0.0),
-            Self::Size => view.bytes.unwrap_or(0) as f64,
+            Self::Load => view.bytes_per_second,
+            Self::Size => view.bytes.map(|bytes| bytes as f64),
         }
     }
 }
@@ -50,10 +50,12 @@ pub(super) fn draw<'a>(
 ) {
     rule(buffer, area, name, note, false);
     let mut ranked: Vec<(f64, &PartitionView)> =
-        partitions.map(|view| (by.of(view), &**view)).filter(|(value, _)| *value > 0.0).collect();
+        partitions.filter_map(|view| Some((by.of(view)?, &**view))).collect();
+    let nothing = if ranked.is_empty() { "unknown" } else { "none" };
+    ranked.retain(|(value, _)| *value > 0.0);
     ranked.sort_by(|(a, _), (b, _)| b.total_cmp(a));
     let Some((largest, _)) = ranked.first().copied() else {
-        write(buffer, area.x + 1, area.y + 1, area.width, "none", DIM);
+        write(buffer, area.x + 1, area.y + 1, area.width, nothing, DIM);
         return;
     };
     let name = (area.width / 2).saturating_sub(VALUE / 2);

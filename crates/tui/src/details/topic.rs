@@ -1,12 +1,12 @@
-//! The details of a topic: its settings and users, its partitions on their nodes, the busiest of them, and what
+//! The details of a topic: its settings, charts and users, its partitions on their nodes, the busiest of them, and what
 //! happened to it.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::ranking::{self, By};
-use super::{changes, partition, topic_use};
-use crate::draw::layout::{Band, column, pair, whole};
+use super::{changes, measured, partition, topic_use};
+use crate::draw::layout::{Band, column, pair, renamed, whole};
 use crate::panels::Look;
 use crate::panels::replica_grid::ReplicaGrid;
 
@@ -14,6 +14,7 @@ use crate::panels::replica_grid::ReplicaGrid;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Part {
     Use(topic_use::Part),
+    Measured(measured::Part),
     ReplicaGrid,
     Ranking(By),
     Changed,
@@ -31,7 +32,14 @@ pub(super) fn bands(look: Look<'_>, index: usize, width: u16) -> Vec<Band<Part>>
     for part in parts.into_iter().filter(|part| topic_use::is_shown(look, &topic.name, *part)) {
         let (least, best) = topic_use::want(look, &topic.name, part, width);
         bands.push(whole(Part::Use(part), least, best));
+        if part == topic_use::Part::Settings {
+            bands.extend(renamed(measured::charts(look, width), Part::Measured));
+        }
     }
+    bands.extend(renamed(
+        measured::usage(look).into_iter().chain(measured::size(look, width)).collect(),
+        Part::Measured,
+    ));
     if ReplicaGrid::of_topic(look.data, &topic.name, width).is_some() {
         let rows = 2 + look.data.nodes().len() as u16;
         bands.push(whole(Part::ReplicaGrid, rows, rows));
@@ -47,6 +55,7 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
     let Some(topic) = look.data.model.topics.get(index) else { return };
     match part {
         Part::Use(part) => topic_use::draw(look, &topic.name, part, buffer, area),
+        Part::Measured(part) => measured::draw(look, part, buffer, area),
         Part::ReplicaGrid => partition::topic(look.data, &topic.name, None, buffer, area),
         Part::Ranking(by) => {
             let name = if by == By::Load { "busiest partitions" } else { "largest partitions" };

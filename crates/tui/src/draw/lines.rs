@@ -141,6 +141,7 @@ fn mark(buffer: &mut Buffer, plot: Rect, frame: Frame<'_>) {
 fn axis(buffer: &mut Buffer, area: Rect, frame: Frame<'_>) {
     const TIME: u16 = 8;
     let (from, to) = frame.window;
+    let clock = if to - from > 25 * 3_600_000 { day_and_time } else { clock };
     write(buffer, area.x, area.y, area.width, &clock(from), DIM);
     if area.width < 2 * TIME + 2 {
         return;
@@ -159,6 +160,12 @@ fn axis(buffer: &mut Buffer, area: Rect, frame: Frame<'_>) {
 pub fn clock(moment: i64) -> String {
     Timestamp::from_millisecond(moment)
         .map_or_else(|_| "-".into(), |time| time.strftime("%H:%M:%S").to_string())
+}
+
+/// Renders the day and the hour of a moment in as many columns, such as `Tue 14 h`.
+pub fn day_and_time(moment: i64) -> String {
+    Timestamp::from_millisecond(moment)
+        .map_or_else(|_| "-".into(), |time| time.strftime("%a %H h").to_string())
 }
 
 /// Returns the next round number, so that the scale does not change with every value.

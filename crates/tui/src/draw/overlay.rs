@@ -1,4 +1,4 @@
-//! Overlays: the help, the prompt for a move, and the confirmation dialog.
+//! Overlays: the help, the prompts, the confirmation dialog, and the output of a command.
 //!
 //! Nothing is cut: lines are wrapped, and the user can scroll to what does not fit on the screen.
 
@@ -14,7 +14,7 @@ use ratatui::widgets::{Block, Clear, Paragraph, Widget};
 use super::text::broken;
 use super::theme::{ACCENT, BOLD, INK, WARNING};
 use crate::cmd::{self, Scene};
-use crate::state::{Data, Dialog, Prompt, State};
+use crate::state::{Data, Dialog, Input, Output, Prompt, State};
 
 pub(crate) fn help(scene: Scene, scrolled: usize, buffer: &mut Buffer, area: Rect) {
     let lines = cmd::help(scene).map(|(keys, what)| format!("{keys:<12}{what}")).collect();
@@ -38,6 +38,27 @@ pub(crate) fn prompt(prompt: &Prompt, data: Data<'_>, buffer: &mut Buffer, area:
     window(buffer, area, &format!(" Move {}-{} ", prompt.topic, prompt.partition), head, Vec::new(), 0);
 }
 
+/// Draws the line in which the value of a change is typed.
+pub(crate) fn input(input: &Input, buffer: &mut Buffer, area: Rect) {
+    let head = vec![Line::styled(format!("{}_", visible(&input.text)), BOLD)];
+    let lines = vec![input.hint.clone(), "Enter previews, Esc leaves".to_owned()];
+    window(buffer, area, &format!(" {} ", visible(&input.title)), head, lines, 0);
+}
+
+/// Draws the output of a command.
+pub(crate) fn output(output: &Output, state: &State, buffer: &mut Buffer, area: Rect) {
+    let keys = if state.can_undo() { "Done. U undoes it, Esc closes" } else { "Done. Esc closes" };
+    let lines = output.lines.iter().map(|line| state.suggestions.text(line)).collect();
+    window(
+        buffer,
+        area,
+        &format!(" {} ", visible(&output.title)),
+        vec![Line::styled(keys, BOLD)],
+        lines,
+        output.scrolled,
+    );
+}
+
 /// Draws the confirmation dialog. The buttons and the cluster come first and stay in place, because a long plan must
 /// not push them off the screen.
 pub(crate) fn dialog(dialog: &Dialog, state: &State, buffer: &mut Buffer, area: Rect) {
@@ -55,7 +76,7 @@ pub(crate) fn dialog(dialog: &Dialog, state: &State, buffer: &mut Buffer, area: 
         Some(Err(error)) => lines.push(format!("! {error}")),
         Some(Ok(plan)) => lines.extend(plan.iter().cloned()),
     }
-    window(buffer, area, &format!(" {} ", dialog.act.title()), head, lines, dialog.scrolled);
+    window(buffer, area, &format!(" {} ", visible(&dialog.act.title())), head, lines, dialog.scrolled);
 }
 
 /// Draws a window. `head` stays in its place, and `lines` can be scrolled.

@@ -26,6 +26,7 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
             look.data.nodes().iter().all(|node| node.out_of_sync == 0 && (node.alive || node.replicas == 0));
         let is_measured = look.data.model.partitions().iter().all(|view| view.max_lag_bytes.is_some());
         let text = match () {
+            () if selected.is_some() && !look.state.choice.filter.is_empty() => "no name matches",
             () if !is_complete => "some replicas are down or out of sync",
             () if look.state.past().is_some() && !is_measured => "the lag at that time is unknown",
             () => "all replicas and groups have caught up",

@@ -14,7 +14,7 @@ use crate::draw::text::{put, width, write};
 use crate::draw::theme::{ACCENT, DIM, INK};
 use crate::draw::unit::Unit;
 use crate::state::model::{Topic, is_internal};
-use crate::views::short_rate;
+use crate::views::{known, short_rate};
 
 /// The widths of the size and of the write rate, with the space before each.
 const SIZE: u16 = 9;
@@ -33,8 +33,8 @@ pub(crate) fn want(look: Look<'_>) -> Option<Want> {
 
 pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let mut topics: Vec<&Topic> = topics(look).collect();
-    topics.sort_by(|a, b| b.bytes_per_second.total_cmp(&a.bytes_per_second));
-    let total: f64 = topics.iter().map(|topic| topic.bytes_per_second).sum();
+    topics.sort_by(|a, b| b.bytes_per_second.unwrap_or(-1.0).total_cmp(&a.bytes_per_second.unwrap_or(-1.0)));
+    let total: f64 = topics.iter().filter_map(|topic| topic.bytes_per_second).sum();
     let shown = &topics[..topics.len().min(usize::from(area.height).saturating_sub(2))];
     let note = if shown.len() < topics.len() {
         format!("{} of {}", shown.len(), topics.len())
@@ -56,9 +56,9 @@ pub(crate) fn draw(look: Look<'_>, buffer: &mut Buffer, area: Rect) {
     let names: Vec<_> = shown.iter().map(|topic| visible(&topic.name)).collect();
     for ((y, topic), label) in (header + 1..).zip(shown).zip(shorten(&names, name.into())) {
         write(buffer, area.x + 1, y, name, &label, INK);
-        cell(buffer, (x, y), SIZE, true, &Line::raw(Unit::Bytes.render(topic.bytes as f64)));
-        cell(buffer, (x + SIZE, y), RATE, true, &short_rate(Some(topic.bytes_per_second)));
-        let share = meter(topic.bytes_per_second / total, meter_width.into(), ACCENT);
+        cell(buffer, (x, y), SIZE, true, &known(topic.bytes.map(|bytes| Unit::Bytes.render(bytes as f64))));
+        cell(buffer, (x + SIZE, y), RATE, true, &short_rate(topic.bytes_per_second));
+        let share = meter(topic.bytes_per_second.unwrap_or(0.0) / total, meter_width.into(), ACCENT);
         put(buffer, meter_x, y, meter_width, &share.to_vec().into());
     }
 }

@@ -9,12 +9,12 @@ use ratatui::text::{Line, Span};
 use super::head;
 use crate::cmd::Scene;
 use crate::draw::hour::{Condition, hour as bar};
-use crate::draw::lines::clock;
+use crate::draw::lines::{clock, day_and_time};
 use crate::draw::text::{broken, put, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, DIM, INK, WARNING};
 use crate::screen::details_fit;
 use crate::state::listing::{Choice, Within};
-use crate::state::past::HOUR_MS;
+use crate::state::past::{DAY_MS, HOUR_MS};
 use crate::state::{Mode, Replay, State};
 use crate::views::View;
 
@@ -41,11 +41,12 @@ pub(crate) fn hour(state: &State, buffer: &mut Buffer, row: Rect) {
     let name = match () {
         () if row.width < 56 => " ",
         () if from > start => " health since ",
+        () if to - start > DAY_MS => " last week ",
         () if to - start > HOUR_MS => " last day ",
         () => " last hour ",
     };
     // HH:MM is enough here.
-    let begin = clock(from).chars().take(5).collect::<String>();
+    let begin = if to - from > DAY_MS { day_and_time(from) } else { clock(from).chars().take(5).collect() };
     let x = write(buffer, row.x, row.y, row.width, name, DIM);
     let x = write(buffer, x, row.y, row.width, &begin, INK) + 1;
     let columns = usize::from(row.right().saturating_sub(x + 1));
@@ -107,6 +108,11 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
             return;
         }
         _ => {}
+    }
+    if state.view == View::Overview && !state.choice.filter.is_empty() && state.notice.is_empty() {
+        let text = format!("only rows with \"{}\"; Esc shows all", visible(&state.choice.filter));
+        write(buffer, row.x + 1, row.y, row.width - 1, &text, INK);
+        return;
     }
     if !state.notice.is_empty() {
         // The end of an error says what to do next, so an error may take the rows above as well.
@@ -177,6 +183,7 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
             ("{ }", "5 min"),
             ("< >", "1 h"),
             ("Space", space),
+            ("( )", "1 d"),
             ("0", "oldest"),
         ];
     }
@@ -189,22 +196,30 @@ fn others(state: &State) -> Vec<(&'static str, &'static str)> {
             View::Nodes => &[("d", "drain"), ("x", "remove")][..],
             View::Partitions => &[("t", "transfer leader"), ("m", "move")][..],
             View::Operations => &[("c", "cancel")][..],
+            View::Groups => &[("X", "skip"), ("o", "reset"), ("p", "pause")][..],
+            View::Topics => &[("R", "retention"), ("P", "partitions")][..],
+            View::Clients | View::Users | View::Traffic => &[("Q", "quota")][..],
             _ => &[],
         });
+        keys.extend(state.can_undo().then_some(("U", "undo")));
     }
     if state.scene() != Scene::Recording && state.selected_record().is_some() {
         keys.push(("r", "record"));
     }
     if state.view == View::Overview {
-        keys.extend([("Enter", "open"), ("w", "next panel")]);
+        keys.extend([("Enter", "open"), ("w", "next panel"), ("b", "busiest")]);
     } else {
         let leads_on = !matches!(
             state.view,
-            View::Partitions | View::Events | View::Operations | View::Clients | View::Users
+            View::Partitions | View::Events | View::Operations | View::Clients | View::Users | View::Traffic
         );
         let opens = if details_fit(state) { leads_on } else { !state.is_open || leads_on };
         keys.extend(opens.then_some(("Enter", "open")));
         keys.extend((state.is_inside() || state.is_open).then_some(("Esc", "back")));
+        keys.extend(state.rows().rate_column().map(|_| ("b", "busiest")));
+        keys.extend(
+            matches!(state.view, View::Topics | View::Groups | View::Traffic).then_some(("z", "period")),
+        );
         keys.push(("s", "sort"));
     }
     keys.extend([("y", "copy"), ("/", "find"), ("!", "faults only"), (", .", "time")]);
@@ -244,6 +259,8 @@ pub(crate) fn nothing(state: &State) -> &'static str {
         },
         View::Users if state.user_list().is_none() && state.is_present() => "querying the cluster",
         View::Users if state.user_list().is_none() => "not available for past times",
+        View::Traffic if state.usage().is_none() && state.replay().is_none() => "querying the cluster",
+        View::Traffic if state.data().usage.is_none_or(|usage| usage.recorded_ms == 0) => "not available",
         _ if !state.choice.filter.is_empty() => "no name matches; Esc shows all",
         _ if state.choice.faults => "no faults; ! shows all",
         View::Topics | View::Partitions => "no topic yet: chronikctl topic create NAME",

@@ -10,7 +10,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
-use strum::{IntoEnumIterator, VariantArray};
+use strum::IntoEnumIterator;
 
 use crate::draw::hour::Condition;
 use crate::draw::lines::clock;
@@ -36,11 +36,11 @@ enum Labels {
     Short,
     /// Also, only the view that is shown has a blank after its key.
     Tight,
-    /// Also, the users have a label only while they are shown.
+    /// Also, the views without a number have a label only while they are shown.
     Numbered,
     /// Only the view that is shown has its name.
     Selected,
-    /// Only the keys, and that of the users only while they are shown.
+    /// Only the keys, and those of the views without a number only while they are shown.
     Keys,
 }
 
@@ -79,7 +79,7 @@ impl Header {
         .into_iter()
         .map(header)
         .find(fits)
-        .unwrap_or_else(|| header((Labels::Keys, SHORTEST_NAME, state.view != View::Users)))
+        .unwrap_or_else(|| header((Labels::Keys, SHORTEST_NAME, state.view.key().is_ascii_digit())))
     }
 }
 
@@ -109,8 +109,9 @@ pub(crate) fn displaced_clock(state: &State, columns: u16) -> Option<Line<'stati
 
 /// Returns the labels of the views. The one that is shown is in brackets.
 fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
-    let count = View::VARIANTS.len()
-        - usize::from(matches!(labels, Labels::Numbered | Labels::Keys) && shown != View::Users);
+    let has_all = !matches!(labels, Labels::Numbered | Labels::Keys);
+    let views: Vec<View> =
+        View::iter().filter(|view| has_all || view.key().is_ascii_digit() || *view == shown).collect();
     let labels = if labels == Labels::Numbered { Labels::Tight } else { labels };
     let label = |(index, view): (usize, View)| {
         let key = view.key();
@@ -121,10 +122,10 @@ fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
             (Labels::Short | Labels::Tight, View::Partitions) => format!("{key}{blank}parts"),
             (Labels::Short | Labels::Tight, View::Operations) => format!("{key}{blank}ops"),
             // The key is the first letter of the name.
-            (_, View::Users) => view.name().to_owned(),
+            (_, View::Users | View::Traffic) => format!("{key}{}", &view.name()[1..]),
             _ => format!("{key}{blank}{}", view.name()),
         };
-        let follows_shown = index > 0 && View::VARIANTS[index - 1] == shown;
+        let follows_shown = index > 0 && views[index - 1] == shown;
         let text = match labels {
             Labels::Close | Labels::Selected if view == shown && index > 0 => format!(" [{text}]"),
             _ if view == shown => format!("[{text}]"),
@@ -135,7 +136,7 @@ fn labels(shown: View, labels: Labels) -> Vec<(View, String)> {
         };
         (view, text)
     };
-    View::iter().take(count).enumerate().map(label).collect()
+    views.iter().copied().enumerate().map(label).collect()
 }
 
 /// Returns the view whose label is in this column of the first row.
@@ -289,6 +290,9 @@ fn all(data: Data<'_>) -> Vec<Counter> {
     let members = || data.nodes().iter().filter(|node| node.state != NodeState::Invited);
     let (up, nodes) = (members().filter(|node| node.alive).count(), members().count());
     let lacks: u64 = data.nodes().iter().map(|node| behind::lacks(data, node.node_id)).sum();
+    let is_lag_known = lacks > 0
+        || partitions == 0
+        || data.model.partitions().iter().any(|view| view.max_lag_bytes.is_some());
     let finding = |code: FindingCode| data.findings().iter().find(|finding| finding.code == code);
     let chip = |code| match finding(code) {
         Some(finding) if finding.severity < Severity::Critical => Some(WARNING_CHIP),
@@ -321,7 +325,7 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         count("moving", state(PartitionState::Moving), None),
         Counter {
             name: "replica lag",
-            value: units::bytes(lacks),
+            value: if is_lag_known { units::bytes(lacks) } else { "-".into() },
             min_width: 8,
             fault: (lacks > 0).then_some(BOLD),
         },

@@ -178,7 +178,8 @@ fn note(data: Data<'_>, what: &str) -> String {
     let hidden = data.model.map.hidden;
     let shown = grouped((data.model.partitions().len() - hidden) as u64);
     let hidden = if hidden > 0 { format!(" · {hidden} internal hidden") } else { String::new() };
-    format!("{shown}: {what}{hidden}")
+    let load = if data.model.map.scale.is_none() { " · load unknown" } else { "" };
+    format!("{shown}: {what}{load}{hidden}")
 }
 
 /// Returns all lanes, in the order of their nodes, if there is room for them. Otherwise returns the worst ones, and the
@@ -250,7 +251,7 @@ fn draw_cells(
         if y >= area.bottom() {
             break;
         }
-        if let Some(mark) = data.model.map.joined(data.model.partitions(), indexes) {
+        if let Some(mark) = data.model.map.joined(indexes) {
             let (sign, style) = sign(mark);
             let is_selected = selected.is_some_and(|index| indexes.contains(&(index as u32)));
             buffer[(x, y)].set_char(sign).set_style(if is_selected { style.patch(CHOSEN) } else { style });

@@ -13,7 +13,7 @@ use crate::draw::cells::Replica;
 use crate::draw::text::{width, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, DIM, INK};
 use crate::state::Data;
-use crate::state::marks::{behind, is_hidden, load};
+use crate::state::marks::{Map, behind, is_hidden};
 use crate::state::model::is_internal;
 
 /// The width of a node's name, in columns.
@@ -143,8 +143,9 @@ impl<'a> ReplicaGrid<'a> {
             write(buffer, area.x + 1, y, LABEL - 1, &label, if node.alive { BOLD } else { BAD_CHIP });
             for block in &self.blocks {
                 for (x, indexes) in block.cells() {
-                    let replicas =
-                        indexes.iter().map(|index| replica(&views[*index], node.node_id, node.alive));
+                    let replicas = indexes
+                        .iter()
+                        .map(|index| replica(&data.model.map, &views[*index], node.node_id, node.alive));
                     let (sign, style) = replicas.max().unwrap_or(Replica::None).sign();
                     // A free column separates cells that are wide enough for one.
                     let signs = (block.cell_width - 1).max(1);
@@ -165,9 +166,9 @@ impl<'a> ReplicaGrid<'a> {
 }
 
 /// Returns what a node has of a partition.
-fn replica(view: &PartitionView, node: i32, is_up: bool) -> Replica {
+fn replica(map: &Map, view: &PartitionView, node: i32, is_up: bool) -> Replica {
     if view.leader == Some(node) {
-        return Replica::Leader(load(view.bytes_per_second.unwrap_or(0.0)));
+        return Replica::Leader(map.shade(view));
     }
     if view.state == PartitionState::Leaderless && view.replicas.first() == Some(&node) {
         return Replica::Leaderless;

@@ -17,10 +17,10 @@ use crate::views::partitions;
 pub(super) type Signs = &'static [(&'static str, Style, &'static str)];
 
 pub(super) const LANES: Signs = &[
-    ("░", GOOD, "below 64 KiB/s"),
-    ("▒", GOOD, "512 KiB/s"),
-    ("▓", GOOD, "4 MiB/s"),
-    ("█", GOOD, "above"),
+    ("░", GOOD, "idle"),
+    ("▒", GOOD, "average load"),
+    ("▓", GOOD, "above average"),
+    ("█", GOOD, "busiest"),
     ("▃", WARNING, "follower lag"),
     ("▞", WARNING, "under-replicated"),
     ("!", BAD_CHIP, "under min ISR"),

@@ -1,5 +1,6 @@
 //! The shell around the pure core: terminal, network, files and clock.
 
+mod commands;
 mod network;
 mod record;
 mod records;
@@ -22,12 +23,14 @@ use chronik_util::now_ms;
 use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
 
-use crate::act::query;
+use crate::act::{Act, Commands};
 use crate::draw::Theme;
 use crate::event::{Event, Link, Question};
 use crate::plain;
-use crate::state::{Action, Context, State};
+use crate::query::query;
+use crate::state::{Action, Context, Mode, State};
 use crate::views::View;
+use commands::PendingCommand;
 use record::Recorder;
 pub use stage::{Stage, is_watched, record, run_demo};
 
@@ -37,6 +40,8 @@ const QUEUE: usize = 256;
 const ONCE: Duration = Duration::from_secs(10);
 /// The time between two ticks while a cluster is shown.
 const SECOND: Duration = Duration::from_secs(1);
+/// The time from the last key to the next tick, which sends the queries for the new selection.
+const AFTER_KEY: Duration = Duration::from_millis(100);
 /// The time between two ticks while a recording is shown.
 const FRAME: Duration = Duration::from_millis(250);
 
@@ -65,6 +70,8 @@ pub struct TopOptions {
     pub suggestions: Suggestions,
     /// Decodes the records that have a schema.
     pub decoder: Option<Arc<Decoder>>,
+    /// Makes the changes of groups, topics and quotas.
+    pub commands: Arc<dyn Commands>,
 }
 
 /// Why the dashboard ended early.
@@ -142,7 +149,7 @@ async fn interactive(
     let mut clock = tokio::time::interval(if client.is_some() { SECOND } else { FRAME });
     // A computer that slept must not make up for the ticks that it missed.
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut dirty = true;
+    let (mut dirty, mut pending) = (true, None);
     loop {
         dirty |= terminal.resume().map_err(TopError::Terminal)?;
         if dirty && receiver.is_empty() {
@@ -169,6 +176,9 @@ async fn interactive(
         }
         // A tick alone changes the screen only if something on it counts time.
         dirty |= !matches!(event, Event::Tick(_)) || state.counts();
+        if matches!(event, Event::Key(_)) && client.is_some() {
+            clock.reset_after(AFTER_KEY);
+        }
         let actions = state.on(event);
         if actions.contains(&Action::Quit) {
             break Ok(());
@@ -182,10 +192,24 @@ async fn interactive(
                     }
                 }
                 (Action::Strike(node), _, Some(stage)) => stage::strike(stage, node, sender.clone()),
+                (Action::Plan(ref act @ Act::Command { ref arguments, .. }), Some(client), _) => {
+                    let (commands, client) = (options.commands.clone(), client.clone());
+                    pending = Some(PendingCommand::start(
+                        commands,
+                        client,
+                        act.clone(),
+                        arguments.clone(),
+                        sender.clone(),
+                    ));
+                }
+                (Action::Perform(Act::Command { .. }), ..) => {
+                    pending.take().into_iter().for_each(PendingCommand::confirm);
+                }
                 (action, Some(client), _) => network::act(client, action, sender.clone()),
                 (_, None, _) => {}
             }
         }
+        pending.take_if(|_| !matches!(state.mode, Mode::Dialog(_)));
     }
 }
 
@@ -207,6 +231,7 @@ async fn once(options: &TopOptions, client: &AdminClient) -> Result<Report, TopE
     let question = match options.view {
         View::Clients => Some(Question::Clients),
         View::Users => Some(Question::Users),
+        View::Traffic => Some(Question::Usage(state.period())),
         _ => None,
     };
     if let Some(question) = question.filter(|_| options.replay.is_none())

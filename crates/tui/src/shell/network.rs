@@ -4,8 +4,8 @@ use chronik_common::admin::{AdminClient, AdminError, EventItem, StreamEvent, Wat
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
 
-use crate::act::query;
 use crate::event::{Event, Link};
+use crate::query::query;
 use crate::state::Action;
 
 /// An id that no node knows: the journal then begins with everything that the node remembers.

@@ -3,8 +3,8 @@
 use strum::{IntoEnumIterator, VariantArray};
 
 use super::dialog::{self, DialogOutcome, Wished};
-use super::{Action, Cursor, Dialog, Mode, State};
-use crate::act::Act;
+use super::{Action, Cursor, Dialog, Mode, Output, State};
+use crate::act::{Act, CommandOutput};
 use crate::cmd::{self, Cmd, Scene, Steer, Wish};
 use crate::event::Key;
 use crate::panels::{Look, map};
@@ -63,6 +63,20 @@ impl State {
                     prompt.wrong = None;
                     edit(&mut prompt.text, key);
                 }
+            },
+            Mode::Input(input) => match (key, input.act()) {
+                (Key::Esc, _) => self.mode = Mode::Rows,
+                (Key::Enter, Some(act)) => return self.plan(act),
+                (key, _) => edit(&mut input.text, key),
+            },
+            Mode::Output(output) => match key {
+                Key::Down | Key::Char('j') => output.scrolled = (output.scrolled + 1).min(output.lines.len()),
+                Key::Up | Key::Char('k') => output.scrolled = output.scrolled.saturating_sub(1),
+                Key::Char('U') => {
+                    self.mode = Mode::Rows;
+                    return self.request(Wish::Undo);
+                }
+                _ => self.mode = Mode::Rows,
             },
             Mode::Dialog(dialog) => match dialog.key(key) {
                 DialogOutcome::Open => {}
@@ -125,13 +139,16 @@ impl State {
             Cmd::Record => return self.open_record(),
             Cmd::Help => self.mode = Mode::Help(0),
             Cmd::Filter => {
-                if self.view == View::Overview {
+                if self.view == View::Overview && self.chosen.is_none_or(|panel| panel == Panel::Map) {
                     self.find_partition();
                 }
+                self.is_open = false;
                 self.mode = Mode::Filter;
             }
             Cmd::Palette => self.mode = Mode::Palette(String::new()),
             Cmd::Sort => self.sort(),
+            Cmd::Busiest => self.busiest_first(),
+            Cmd::Zoom => self.zoom(),
             Cmd::Turn => {
                 self.choice.turned = !self.choice.turned;
                 self.refresh();
@@ -161,6 +178,36 @@ impl State {
             Some(_) => None,
         };
         self.refresh();
+    }
+
+    /// Sorts by the write rate. From a view that has none, it goes to the topics.
+    fn busiest_first(&mut self) {
+        if self.view.rows().rate_column().is_none() {
+            self.show(View::Topics);
+        }
+        (self.choice.column, self.choice.turned) = (self.rows().rate_column(), true);
+        (self.cursor, self.is_open) = (Cursor::default(), false);
+        self.refresh();
+    }
+
+    /// Shows the result of a command. An error before the confirmation takes the place of the preview.
+    pub(super) fn finish_command(&mut self, act: Act, result: Result<CommandOutput, String>) {
+        match (result, &mut self.mode) {
+            (Err(error), Mode::Dialog(dialog)) if dialog.act == act => dialog.plan = Some(Err(error)),
+            (Err(error), _) => self.notice = format!("! {error}"),
+            (Ok(CommandOutput { text, undo_ids }), mode) => {
+                (self.notice, self.undo_ids) = (format!("{}: done", act.title()), undo_ids);
+                if *mode == Mode::Rows || matches!(mode, Mode::Dialog(dialog) if dialog.act == act) {
+                    let lines = text.lines().map(str::to_owned).collect();
+                    *mode = Mode::Output(Output { title: act.title(), lines, scrolled: 0 });
+                }
+            }
+        }
+    }
+
+    /// Whether the last command can be undone.
+    pub fn can_undo(&self) -> bool {
+        !self.undo_ids.is_empty()
     }
 
     /// Copies the command of the selection. The notice shows it too, for terminals that do not copy.
@@ -226,6 +273,7 @@ impl State {
         } else {
             match dialog::wished(wish, self) {
                 Ok(Wished::Act(act)) => return self.plan(act),
+                Ok(Wished::Value(input)) => self.mode = Mode::Input(input),
                 Ok(Wished::Nodes(prompt)) => self.mode = Mode::Move(prompt),
                 Err(why) => self.notice = format!("! {why}"),
             }
@@ -248,6 +296,10 @@ impl State {
 
     /// Asks the server what the change would do, and then asks the user to confirm it.
     fn plan(&mut self, act: Act) -> Vec<Action> {
+        // The rows may change places during the dialog, and the cursor stays on the object of the change.
+        if matches!(act, Act::Command { .. }) {
+            self.go(0);
+        }
         self.mode = Mode::Dialog(Dialog::about(act.clone()));
         vec![Action::Plan(act)]
     }

@@ -1,7 +1,7 @@
 //! The data that views and panels can use.
 
 use chronik_admin_types::OperationView;
-use chronik_admin_types::v1::{ClientVitals, Finding, GroupSummary, NodeView};
+use chronik_admin_types::v1::{ClientVitals, Finding, GroupSummary, NodeView, TrafficUsage};
 
 use super::journal::Journal;
 use super::model::Model;
@@ -16,7 +16,7 @@ pub struct Data<'a> {
     pub model: &'a Model,
     /// What happened in it.
     pub journal: &'a Journal,
-    /// The last day.
+    /// The last week.
     pub past: &'a Past,
     /// The moment that is shown, in milliseconds since 1970 by the cluster's clock.
     pub now_ms: i64,
@@ -26,6 +26,8 @@ pub struct Data<'a> {
     pub clients: &'a [ClientVitals],
     /// The users, as far as they have been polled.
     pub users: &'a UserList,
+    /// The usage by principal, if it has been polled for the period that is shown.
+    pub usage: Option<&'a TrafficUsage>,
 }
 
 impl<'a> Data<'a> {

@@ -3,7 +3,7 @@
 
 use chronik_admin_types::v1::PartitionView;
 
-use super::{Prompt, State};
+use super::{Input, Prompt, State};
 use crate::act::Act;
 use crate::cmd::Wish;
 use crate::event::Key;
@@ -75,12 +75,26 @@ pub(super) enum Wished {
     Act(Act),
     /// The change is a move, and the user has to name the nodes first.
     Nodes(Prompt),
+    /// The user has to type a value first.
+    Value(Input),
 }
 
 /// Returns the change that a key asks for, applied to the selection; or why there is none.
 pub(super) fn wished(wish: Wish, state: &State) -> Result<Wished, String> {
     let data = state.data();
     let act = match (wish, state.view, state.selected_index()) {
+        (
+            Wish::ResetOffsets
+            | Wish::Skip
+            | Wish::Pause
+            | Wish::Retention
+            | Wish::Partitions
+            | Wish::Quota
+            | Wish::Undo,
+            ..,
+        ) => {
+            return state.command_for(wish);
+        }
         (Wish::Move, ..) => return Ok(Wished::Nodes(Prompt::about(selected_partition(state)?))),
         (Wish::Transfer, ..) => transfer(selected_partition(state)?),
         (Wish::Drain, View::Nodes, Some(index)) => {

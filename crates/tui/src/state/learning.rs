@@ -29,8 +29,10 @@ impl State {
                 return false;
             }
             Event::QueryFinished(result) => {
-                self.queries.take(result, self.now_ms);
-                return matches!(self.view, View::Clients | View::Users);
+                if let Some(result) = self.take_measurements(result) {
+                    self.queries.take(result, self.now_ms);
+                }
+                return matches!(self.view, View::Clients | View::Users | View::Traffic);
             }
             Event::Journal(event) => {
                 self.journal.add(event);
@@ -56,6 +58,7 @@ impl State {
             | Event::Resize(..)
             | Event::Tick(_)
             | Event::Planned(..)
+            | Event::CommandFinished(..)
             | Event::Record(..)
             | Event::Rejected(_)
             | Event::Done(_) => {
@@ -70,7 +73,7 @@ impl State {
         let Some(replay) = self.replay.take() else { return };
         if jump.from_start {
             (self.model, self.journal) = Default::default();
-            (self.past, self.queries) = Default::default();
+            (self.past, self.queries, self.measurements) = Default::default();
             (self.link, self.lost_at_ms) = (None, None);
             self.caption.clear();
         }

@@ -9,12 +9,17 @@ use chronik_admin_types::v1::{NodeView, PartitionState, PartitionView};
 use super::model::is_internal;
 use super::past::BEHIND_BYTES;
 
+/// The scale of the shades ends at the highest write rate, or at this multiple of the average. An even load is therefore
+/// light, and only a partition that stands out is dark.
+const EVEN_FACTOR: f64 = 4.0;
+/// The parts of the scale at which the next shade begins.
+const SHADE_LIMITS: [f64; 3] = [0.05, 0.35, 0.5];
+
 /// The worst that is true of a partition or, if nothing is wrong, how much is written to it. The order goes from best
 /// to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
-    /// Nothing is wrong. The number grows with what is written to the partition: less than 64 KiB/s, 512 KiB/s, 4
-    /// MiB/s, or more. The limits are fixed, so that a shade means the same tomorrow.
+    /// Nothing is wrong. The number, from 0 to 3, grows with its write rate relative to the other partitions.
     Load(u8),
     /// The replicas are being moved.
     Moving,
@@ -30,15 +35,15 @@ pub enum Mark {
 }
 
 impl Mark {
-    /// Returns the mark of a partition.
-    pub fn of(view: &PartitionView) -> Self {
+    /// Returns the mark of a partition in a map.
+    fn of(view: &PartitionView, map: &Map) -> Self {
         match view.state {
             PartitionState::Leaderless => Self::Leaderless,
             PartitionState::UnderMinIsr => Self::UnderMinIsr,
             PartitionState::UnderReplicated => Self::UnderReplicated,
             state => match behind(view.max_lag_bytes.unwrap_or(0)) {
                 0 if state == PartitionState::Moving => Self::Moving,
-                0 => Self::Load(load(view.bytes_per_second.unwrap_or(0.0))),
+                0 => Self::Load(map.shade(view)),
                 behind => Self::Behind(behind.min(6)),
             },
         }
@@ -63,11 +68,6 @@ impl Mark {
 /// Whether the map leaves a partition out. It shows those of internal topics only while they are unhealthy.
 pub fn is_hidden(view: &PartitionView) -> bool {
     view.state <= PartitionState::Moving && is_internal(&view.topic)
-}
-
-/// Returns the shade for a write rate.
-pub fn load(bytes_per_second: f64) -> u8 {
-    steps(bytes_per_second.max(0.0) as u64, 64 << 10).min(3)
 }
 
 /// Returns the step for a follower's lag in bytes: 0 below 64 KiB, and one more for each factor of eight.
@@ -101,12 +101,19 @@ pub struct Map {
     pub lanes: Vec<Lane>,
     /// How many partitions the map leaves out.
     pub hidden: usize,
+    /// The write rate to which the shades refer; `None` if no rate is known.
+    pub scale: Option<f64>,
 }
 
 impl Map {
     /// Computes the map of a cluster.
     pub fn of(nodes: &[NodeView], partitions: &[Arc<PartitionView>]) -> Self {
-        let marks: Vec<Mark> = partitions.iter().map(|view| Mark::of(view)).collect();
+        let shown = partitions.iter().filter(|view| !is_hidden(view));
+        let rates: Vec<f64> = shown.filter_map(|view| view.bytes_per_second).collect();
+        let average = rates.iter().sum::<f64>() / rates.len() as f64;
+        let scale = rates.into_iter().reduce(f64::max).map(|highest| highest.max(EVEN_FACTOR * average));
+        let map = Self { scale, ..Self::default() };
+        let marks: Vec<Mark> = partitions.iter().map(|view| Mark::of(view, &map)).collect();
         let members = nodes.iter().filter(|node| node.state != NodeState::Invited);
         let mut lanes: BTreeMap<i32, Vec<u32>> = members.map(|node| (node.node_id, Vec::new())).collect();
         let mut hidden = 0;
@@ -123,18 +130,18 @@ impl Map {
             }
         }
         let lanes = lanes.into_iter().map(|(node, partitions)| Lane { node, partitions }).collect();
-        Self { marks, lanes, hidden }
+        Self { marks, lanes, hidden, scale }
     }
 
-    /// Returns the mark of a cell that stands for several partitions: their worst mark or, if nothing is wrong, the
-    /// shade for their average write rate.
-    pub fn joined(&self, partitions: &[Arc<PartitionView>], indexes: &[u32]) -> Option<Mark> {
-        let worst = indexes.iter().map(|index| self.marks[*index as usize]).max()?;
-        if !worst.is_load() || indexes.len() == 1 {
-            return Some(worst);
-        }
-        let rates = indexes.iter().filter_map(|index| partitions[*index as usize].bytes_per_second);
-        Some(Mark::Load(load(rates.sum::<f64>() / indexes.len() as f64)))
+    /// Returns the shade for a partition's write rate.
+    pub fn shade(&self, view: &PartitionView) -> u8 {
+        let share = view.bytes_per_second.zip(self.scale).map_or(0.0, |(rate, scale)| rate / scale);
+        SHADE_LIMITS.iter().filter(|limit| share >= **limit).count() as u8
+    }
+
+    /// Returns the mark of a cell that stands for several partitions: the worst one, or else the darkest shade.
+    pub fn joined(&self, indexes: &[u32]) -> Option<Mark> {
+        indexes.iter().map(|index| self.marks[*index as usize]).max()
     }
 }
 
@@ -143,12 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shades_and_steps_have_fixed_limits() {
-        let kib = 1024.0;
-        assert_eq!(
-            [0.0, 63.9, 64.0, 511.0, 512.0, 4095.0, 4096.0, 1e9].map(|rate| load(rate * kib)),
-            [0, 0, 1, 1, 2, 2, 3, 3]
-        );
+    fn steps_have_fixed_limits() {
         assert_eq!([0, 1 << 16, 1 << 19, 1 << 22, 1 << 60].map(behind), [0, 1, 2, 3, 15]);
         assert!(Mark::Leaderless > Mark::UnderMinIsr && Mark::UnderReplicated > Mark::Behind(6));
     }

@@ -3,6 +3,7 @@
 //! Must never read a clock, a terminal or a network: time comes in as events, and what is to be done goes out as
 //! actions. Must never ask for a change unless armed and confirmed.
 
+mod changes;
 mod commands;
 mod context;
 mod cursor;
@@ -13,6 +14,7 @@ pub mod journal;
 mod learning;
 pub mod listing;
 pub mod marks;
+mod measurements;
 pub mod model;
 mod open;
 pub mod past;
@@ -34,6 +36,7 @@ use crate::records::pane::Pane;
 use crate::screen;
 use crate::views::{Panel, Rows, View};
 
+pub use changes::{Input, Output};
 pub use context::{Colour, Context};
 use cursor::{Cursor, Listed};
 pub use data::Data;
@@ -41,6 +44,7 @@ pub use dialog::Dialog;
 use held::Held;
 use journal::Journal;
 use listing::{Choice, list};
+use measurements::MeasurementCache;
 use model::Model;
 use past::Past;
 pub use prompt::Prompt;
@@ -87,6 +91,10 @@ pub enum Mode {
     Palette(String),
     /// Keys write the ids of the nodes that shall hold a partition.
     Move(Prompt),
+    /// Keys write the value of a change.
+    Input(Input),
+    /// Keys scroll the output of a command or close it.
+    Output(Output),
     /// Keys go to the confirmation dialog.
     Dialog(Dialog),
 }
@@ -121,6 +129,9 @@ pub struct State {
     journal: Journal,
     past: Past,
     queries: QueryCache,
+    measurements: MeasurementCache,
+    /// The audit ids that undo the last command.
+    undo_ids: Vec<String>,
     /// The moment that is shown instead of the present, if there is one.
     held: Option<Box<Held>>,
     /// The view that is shown.
@@ -206,6 +217,7 @@ impl State {
             queries: &self.queries,
             clients,
             users,
+            usage: self.usage().and_then(|usage| usage.as_ref().ok()),
         }
     }
 
@@ -291,6 +303,7 @@ impl State {
                     dialog.plan = Some(plan);
                 }
             }
+            Event::CommandFinished(act, result) => self.finish_command(act, result),
             Event::Done(Ok(text)) => self.notice = text,
             Event::Done(Err(text)) => self.notice = format!("! {text}"),
             received => {
@@ -316,7 +329,7 @@ impl State {
         }
         let elapsed_ms = now_ms - std::mem::replace(&mut self.now_ms, now_ms);
         self.play(elapsed_ms.min(LONGEST_TICK_MS));
-        self.question().into_iter().collect()
+        self.question().into_iter().chain(self.measurement_queries()).collect()
     }
 
     /// Moves the focus to the panel that the user chose, or else to the first one that has something to show.

@@ -59,9 +59,9 @@ pub struct Topic {
     /// Those that are neither healthy nor moving.
     pub unhealthy: u64,
     /// Bytes of its record batches, as far as they are known.
-    pub bytes: u64,
-    /// Bytes appended per second.
-    pub bytes_per_second: f64,
+    pub bytes: Option<u64>,
+    /// Bytes appended per second, as far as they are known.
+    pub bytes_per_second: Option<f64>,
 }
 
 /// Whether a topic is one that the cluster keeps for itself, such as `__consumer_offsets`.
@@ -76,8 +76,8 @@ impl Topic {
             state: first.state,
             partitions: 0,
             unhealthy: 0,
-            bytes: 0,
-            bytes_per_second: 0.0,
+            bytes: None,
+            bytes_per_second: None,
         };
         topic.add(first);
         topic
@@ -87,8 +87,9 @@ impl Topic {
         self.state = self.state.max(partition.state);
         self.partitions += 1;
         self.unhealthy += u64::from(partition.state > PartitionState::Moving);
-        self.bytes = self.bytes.saturating_add(partition.bytes.unwrap_or(0));
-        self.bytes_per_second += partition.bytes_per_second.unwrap_or(0.0);
+        self.bytes = self.bytes.into_iter().chain(partition.bytes).reduce(u64::saturating_add);
+        self.bytes_per_second =
+            self.bytes_per_second.into_iter().chain(partition.bytes_per_second).reduce(|a, b| a + b);
     }
 }
 

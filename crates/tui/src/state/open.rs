@@ -129,7 +129,15 @@ impl State {
                 let name = &data.model.raft_group(index)?.name;
                 (!name.starts_with("__metadata")).then(|| Target::on(View::Partitions, name.clone()))
             }
-            (View::Partitions | View::Events | View::Operations | View::Clients | View::Users, _) => None,
+            (
+                View::Partitions
+                | View::Events
+                | View::Operations
+                | View::Clients
+                | View::Users
+                | View::Traffic,
+                _,
+            ) => None,
         }
     }
 

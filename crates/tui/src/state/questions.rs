@@ -86,6 +86,9 @@ impl State {
 
     /// Returns the reasons why the rows of the view are missing, incomplete or old.
     pub(crate) fn gaps(&self) -> Vec<String> {
+        if let Some(usage) = self.usage().filter(|_| self.view == View::Traffic) {
+            return usage.as_ref().map_or_else(|error| vec![error.clone()], crate::texts::usage_gaps);
+        }
         if let Some((list, at_ms)) =
             self.queries.users.as_ref().filter(|_| self.view == View::Users && self.past().is_none())
         {

@@ -4,7 +4,7 @@ use chronik_util::time::Time;
 
 use super::held::Held;
 use super::model::{self, Model};
-use super::past::{DAY_MS, HOUR_MS};
+use super::past::{DAY_MS, HOUR_MS, WEEK_MS};
 use super::{State, Steer};
 
 /// Changes that are this close to each other count as one step, in milliseconds.
@@ -27,10 +27,11 @@ impl State {
         cluster.taken_at_ms + (until - self.received_ms).max(0)
     }
 
-    /// Returns the first and the last moment of the timeline: an hour, or a day while an older moment is shown.
+    /// Returns the first and the last moment of the timeline: an hour, a day or a week, whichever has the moment that is shown.
     pub fn timeline(&self) -> (i64, i64) {
         let now = self.cluster_ms();
-        (now - if self.shown_ms() < now - HOUR_MS { DAY_MS } else { HOUR_MS }, now)
+        let length = [HOUR_MS, DAY_MS].into_iter().find(|length| self.shown_ms() >= now - length);
+        (now - length.unwrap_or(WEEK_MS), now)
     }
 
     /// Whether another moment than the present is shown.
@@ -100,12 +101,12 @@ impl State {
     /// Returns the oldest moment of which something is known.
     fn oldest(&self) -> i64 {
         let known = self.past.conditions().first().map_or(i64::MAX, |(at, _)| *at);
-        known.max(self.cluster_ms() - DAY_MS).max(self.past.since_ms())
+        known.max(self.cluster_ms() - WEEK_MS).max(self.past.since_ms())
     }
 
     /// Returns the moments at which something happened, or at which the verdict changed.
     fn changes(&self) -> impl Iterator<Item = i64> + '_ {
-        let (from, to) = (self.cluster_ms() - DAY_MS, self.cluster_ms());
+        let (from, to) = (self.cluster_ms() - WEEK_MS, self.cluster_ms());
         let verdicts = self.past.conditions().iter().map(|(at, _)| *at);
         let events = self.journal.events.iter().map(|event| self.past.received_at(event.at_ms));
         verdicts.chain(events).filter(move |at| (from..to).contains(at))
@@ -120,13 +121,22 @@ impl State {
             let at_ms = moment.max(self.oldest().min(cluster.taken_at_ms));
             let mut model = Model::default();
             let mut then = self.past.rewind(cluster, &self.journal, at_ms);
+            self.measurements.complete_snapshot(&mut then);
             model::sort(&mut then);
             model.replace(then);
             model.derive();
+            self.measurements.complete_topics(&mut model, at_ms);
             let journal = self.journal.until(at_ms);
             self.held = Some(Box::new(Held { at_ms, is_past: true, plays, model, journal }));
         }
         self.refresh();
+    }
+
+    /// Computes the past moment again, after more of it has become known.
+    pub(super) fn play_again(&mut self) {
+        if let Some(held) = self.held.as_ref().filter(|held| held.is_past) {
+            self.go_to(held.at_ms, held.plays);
+        }
     }
 
     /// Lets time pass if the past is being played.

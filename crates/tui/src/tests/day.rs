@@ -6,7 +6,7 @@ use super::fixture::{NOW, dashboard, happened, snapshot, types};
 use super::screens::screen;
 use crate::event::{Event, Key};
 use crate::state::State;
-use crate::state::past::{DAY_MS, HOUR_MS};
+use crate::state::past::{HOUR_MS, WEEK_MS};
 use crate::views::View;
 
 const THREE: i64 = NOW - 5 * HOUR_MS;
@@ -24,7 +24,7 @@ fn the_night_before_the_dashboard_started_can_be_shown() {
     let node =
         NodePast { node_id: 1, until_ms: NOW, step_ms: 300_000, bytes_in_per_second, ..NodePast::default() };
     let verdicts = [(0, Verdict::Healthy), (THREE, Verdict::Degraded), (THREE + 600_000, Verdict::Healthy)];
-    let verdicts = verdicts.map(|(at_ms, verdict)| VerdictFrom { at_ms, verdict }).into();
+    let verdicts = verdicts.map(|(at_ms, verdict)| VerdictFrom { at_ms, verdict, until_ms: None }).into();
     state.on(Event::Past(Box::new(Past { nodes: vec![node], verdicts })));
     state.on(happened(-18_000, EventKind::NodeDown, "node 2"));
     state.on(happened(-17_400, EventKind::NodeUp, "node 2"));
@@ -32,7 +32,7 @@ fn the_night_before_the_dashboard_started_can_be_shown() {
     let nodes = state.data().nodes();
     assert_eq!((nodes[0].bytes_in_per_second, nodes[1].alive), (Some(f64::from(9 << 20)), false));
     insta::assert_snapshot!("night_120x36", screen(&state, 120, 36));
-    for (keys, moment) in [("$,,", THREE), ("<}", THREE - 3_300_000), ("0", NOW - DAY_MS)] {
+    for (keys, moment) in [("$,,", THREE), ("<}", THREE - 3_300_000), ("0", NOW - WEEK_MS)] {
         types(&mut state, keys);
         assert_eq!(state.shown_ms(), moment, "{keys}");
     }

@@ -81,6 +81,7 @@ pub(super) fn node(id: i32) -> NodeView {
         produce_p99_us: Some(3_100),
         commit_p99_us: Some(2_100),
         fsync_p99_us: Some(800),
+        disk_full_in_seconds: None,
     }
 }
 

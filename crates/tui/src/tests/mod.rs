@@ -1,5 +1,6 @@
 //! Tests of the dashboard as its user sees it: keys go in, and screens come out.
 
+mod changes;
 mod clients;
 mod cursor;
 mod day;
@@ -7,6 +8,7 @@ mod demo;
 mod fixture;
 mod legibility;
 mod long_names;
+mod measurements;
 mod moving;
 mod overview;
 mod pictures;

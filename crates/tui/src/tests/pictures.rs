@@ -19,18 +19,19 @@ fn the_pictures_in_docs_are_what_is_drawn() {
     types(&mut group, "5");
     story::stuck(&mut group, story::CATCHING_UP);
     for (name, title, state, (width, height)) in [
-        ("healthy", "chronikctl top: a healthy cluster of six nodes", overview(story::HEALTHY), (160, 45)),
-        ("node-dead", "The same cluster two minutes after node 5 died", overview(story::DEAD), (160, 45)),
-        ("partitions", "Node 5 is back: how far each partition has caught up", partitions, (120, 36)),
-        ("groups", "A consumer group that is stuck", group, (120, 36)),
+        ("healthy", "chronikctl top: a healthy cluster of six nodes", &overview(story::HEALTHY), (160, 45)),
+        ("node-dead", "The same cluster two minutes after node 5 died", &overview(story::DEAD), (160, 45)),
+        ("partitions", "Node 5 is back: how far each partition has caught up", &partitions, (120, 36)),
+        ("traffic", "Who uses the cluster", &super::measurements::traffic(), (120, 30)),
+        ("groups", "A consumer group that is stuck", &group, (120, 36)),
         (
             "clients",
             "A producer whose records are too large",
-            super::streams::dashboard(View::Clients),
+            &super::streams::dashboard(View::Clients),
             (130, 36),
         ),
     ] {
-        let drawn = screen(&state, width, height);
+        let drawn = screen(state, width, height);
         for palette in [DARK, LIGHT] {
             let file = directory.join(format!("top-{name}-{}.svg", palette.name));
             let picture = svg(drawn.buffer(), &palette, title);

@@ -257,6 +257,7 @@ fn node(id: i32, partitions: &[Arc<PartitionView>], at_ms: i64) -> NodeView {
         }),
         commit_p99_us: is_up.then(|| 1_900 + (400.0 * wave(5)) as u64),
         fsync_p99_us: is_up.then(|| 600 + (300.0 * wave(6)) as u64),
+        disk_full_in_seconds: is_up.then_some(40 * 86_400),
     }
 }
 
@@ -428,7 +429,8 @@ fn past() -> Past {
             fsync_p99_us: values(750.0, 6),
         }
     };
-    let from = |minutes: i64, verdict| VerdictFrom { at_ms: OPENED - minutes * 60_000, verdict };
+    let from =
+        |minutes: i64, verdict| VerdictFrom { at_ms: OPENED - minutes * 60_000, verdict, until_ms: None };
     let verdicts = vec![from(60, Verdict::Healthy), from(32, Verdict::Degraded), from(31, Verdict::Healthy)];
     Past { nodes: (1..=NODES).map(hour).collect(), verdicts }
 }

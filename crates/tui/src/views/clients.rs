@@ -73,6 +73,10 @@ impl Rows for Clients {
         &COLUMNS
     }
 
+    fn rate_column(&self) -> Option<usize> {
+        Some(3)
+    }
+
     fn len(&self, data: Data<'_>) -> usize {
         data.clients.len()
     }

@@ -13,6 +13,7 @@ pub mod partitions;
 pub(crate) mod progress;
 pub(crate) mod raft;
 mod topics;
+pub(crate) mod traffic;
 pub(crate) mod users;
 
 use std::borrow::Cow;
@@ -48,12 +49,17 @@ pub enum View {
     Operations,
     Clients,
     Users,
+    Traffic,
 }
 
 impl View {
     /// Returns the key that shows the view.
     pub fn key(self) -> char {
-        if self == Self::Users { 'u' } else { char::from(b'1' + self as u8) }
+        match self {
+            Self::Users => 'u',
+            Self::Traffic => 'T',
+            numbered => char::from(b'1' + numbered as u8),
+        }
     }
 
     /// Returns the view that a key shows.
@@ -85,6 +91,7 @@ impl View {
             Self::Operations => &operations::Operations,
             Self::Clients => &clients::Clients,
             Self::Users => &users::Users,
+            Self::Traffic => &traffic::BY_PRINCIPAL,
         }
     }
 }
@@ -222,6 +229,10 @@ impl Ord for Order {
 pub trait Rows: Sync {
     /// The columns, the name first.
     fn columns(&self) -> &'static [Column];
+    /// The column with the write rate, if there is one.
+    fn rate_column(&self) -> Option<usize> {
+        None
+    }
     /// How many rows there are.
     fn len(&self, data: Data<'_>) -> usize;
     /// Returns the name of the row's object. Filters search it.

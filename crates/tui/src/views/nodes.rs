@@ -13,8 +13,8 @@ use crate::draw::meter::{meter, spark};
 use crate::draw::theme::{ACCENT, BAD_CHIP, GOOD, INK, WARNING, WARNING_CHIP};
 use crate::draw::unit::Unit;
 use crate::state::Data;
+use crate::state::past::Measure;
 use crate::state::past::numbers::cores;
-use crate::state::past::{HOUR_MS, Measure};
 
 pub(super) struct Nodes;
 
@@ -55,13 +55,9 @@ pub(crate) fn disk(node: &NodeView) -> Option<f64> {
     Some(1.0 - free as f64 / total as f64)
 }
 
-/// Returns the seconds until the node's disk is full, if it goes on filling as it did in the last hour.
-pub(crate) fn full_in(data: Data<'_>, node: &NodeView) -> Option<f64> {
-    let free = data.past.numbers.node(node.node_id, Measure::DiskFree)?;
-    let slope = free.slope_over(data.now_ms, HOUR_MS)?;
-    let seconds = node.disk_free_bytes? as f64 / -slope;
-    // A disk that will be full in months is no news.
-    (slope < 0.0 && seconds < 60.0 * 86_400.0).then_some(seconds)
+/// Returns the seconds until the node's disk is full, if that is within two months.
+fn full_in(node: &NodeView) -> Option<f64> {
+    node.disk_full_in_seconds.filter(|seconds| *seconds < 60 * 86_400).map(|seconds| seconds as f64)
 }
 
 /// Renders a duration in one unit.
@@ -106,6 +102,10 @@ impl Rows for Nodes {
         &COLUMNS
     }
 
+    fn rate_column(&self) -> Option<usize> {
+        Some(6)
+    }
+
     fn len(&self, data: Data<'_>) -> usize {
         data.nodes().len()
     }
@@ -134,7 +134,7 @@ impl Rows for Nodes {
             8 => Order::known(node.cpu_percent.map(|percent| percent / cores(node.cores))),
             9 => Order::count(node.memory_bytes),
             10 => Order::known(disk(node)),
-            11 => Order::known(full_in(data, node)),
+            11 => Order::known(full_in(node)),
             12 => Order::count(node.fsync_p99_us),
             13 => Order::count(node.produce_p99_us),
             14 => Order::count(node.uptime_seconds),
@@ -162,7 +162,7 @@ impl Rows for Nodes {
             8 => cpu_line(data, node, 5),
             9 => known(node.memory_bytes.map(|bytes| Unit::Bytes.render(bytes as f64))),
             10 => disk_line(node, 5),
-            11 => known(full_in(data, node).map(roughly)),
+            11 => known(full_in(node).map(roughly)),
             12 => ms(node.fsync_p99_us),
             13 => ms(node.produce_p99_us),
             14 => known(node.uptime_seconds.map(|seconds| roughly(seconds as f64))),

@@ -86,6 +86,10 @@ impl Rows for Partitions {
         &COLUMNS
     }
 
+    fn rate_column(&self) -> Option<usize> {
+        Some(7)
+    }
+
     fn len(&self, data: Data<'_>) -> usize {
         data.model.partitions().len()
     }

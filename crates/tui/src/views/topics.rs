@@ -33,8 +33,7 @@ fn cells(data: Data<'_>, topic: usize) -> Line<'static> {
     let partitions = data.model.partitions_of(&data.model.topics[topic].name);
     let indexes: Vec<u32> = partitions.map(|index| index as u32).collect();
     let several = indexes.len().div_ceil(CELLS).max(1);
-    let marks =
-        indexes.chunks(several).filter_map(|some| data.model.map.joined(data.model.partitions(), some));
+    let marks = indexes.chunks(several).filter_map(|some| data.model.map.joined(some));
     let span = |mark| {
         let (sign, style) = sign(mark);
         Span::styled(sign.to_string(), style)
@@ -45,6 +44,10 @@ fn cells(data: Data<'_>, topic: usize) -> Line<'static> {
 impl Rows for Topics {
     fn columns(&self) -> &'static [Column] {
         &COLUMNS
+    }
+
+    fn rate_column(&self) -> Option<usize> {
+        Some(5)
     }
 
     fn len(&self, data: Data<'_>) -> usize {
@@ -67,8 +70,8 @@ impl Rows for Topics {
             1 => Order::Number(state_badness(topic.state)),
             2 | 4 => Order::count(Some(topic.partitions)),
             3 => Order::count(Some(topic.unhealthy)),
-            5 => Order::Number(topic.bytes_per_second),
-            6 => Order::count(Some(topic.bytes)),
+            5 => Order::known(topic.bytes_per_second),
+            6 => Order::count(topic.bytes),
             _ => Order::Number(index as f64),
         }
     }
@@ -81,8 +84,8 @@ impl Rows for Topics {
             3 if topic.unhealthy > 0 => styled(topic.unhealthy.to_string(), WARNING),
             3 => ink("0"),
             4 => cells(data, index),
-            5 => rate(Some(topic.bytes_per_second)),
-            6 => bytes(Some(topic.bytes)),
+            5 => rate(topic.bytes_per_second),
+            6 => bytes(topic.bytes),
             _ if is_internal(&topic.name) => styled(&topic.name, DIM),
             _ => ink(&topic.name),
         }

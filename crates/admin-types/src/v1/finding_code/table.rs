@@ -396,6 +396,11 @@ finding_codes! {
     ///
     /// As for `disk_full`.
     DiskLow: Warning, NodeReports, Whole;
+    /// A disk [will be full](#the-forecast-of-a-full-disk) within six hours, allowing for retention. The finding
+    /// names the topics that grow most, or says that other files do.
+    ///
+    /// Shorten the retention of these topics, limit their producers, remove the other files, or add capacity.
+    DiskFilling: Warning, NodeReports, CodeOnly;
     /// Most clocks are over a day behind a time that the cluster has reached.
     ///
     /// Correct the clocks, or [confirm the date](../data/retention.md#clocks-that-go-far-back).

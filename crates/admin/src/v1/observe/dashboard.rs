@@ -1,5 +1,5 @@
 //! The stream for dashboards: the whole state first, then the changes, once a second or more rarely if that costs too
-//! much; and the last hour and day once.
+//! much; and the last week once.
 //!
 //! While there is any dashboard, the node looks at the cluster and serialises the changes once for all of them. A new
 //! dashboard immediately gets the state that the others see. A dashboard that falls behind gets the whole state
@@ -205,14 +205,12 @@ async fn dashboard_state(
     composed.await.map(|(state, composing)| (state, collection_time + composing))
 }
 
-/// The last hour and the last day, serialised.
+/// The history of the last week, serialised. Without it, the dashboard shows the past as unknown.
 async fn past(server: Arc<Server>) -> Bytes {
-    let history = server.status.recall_past().await;
-    let hour = message("past", None, &history.hour);
-    if history.day.nodes.is_empty() {
-        return hour;
-    }
-    [hour, message("day", None, &history.day)].concat().into()
+    let Ok(history) = server.status.dashboard_history().await else { return Bytes::new() };
+    let events =
+        ["past", "day", "week"].into_iter().zip(&history).map(|(name, past)| message(name, None, past));
+    events.collect::<Vec<_>>().concat().into()
 }
 
 /// Sends the whole state first, and again after missed looks; otherwise only the changes. The history is requested

@@ -26,7 +26,7 @@ use chronik_node::base::caller::Caller;
 use chronik_util::nearest;
 
 use chronik_status::select::{DEFAULT_LIMIT, matches_partition, select};
-use chronik_status::{ClusterSnapshot, disk_forecast, views};
+use chronik_status::{ClusterSnapshot, views};
 
 use super::bound_dashboard;
 use super::query::{Query, bad, check_consistency, cursor_of};
@@ -122,7 +122,7 @@ async fn backup(call: Call, (): ()) -> Result<BackupStatus, ApiError> {
 
 async fn nodes(call: Call, (): ()) -> Result<NodeList, ApiError> {
     let snapshot = look(&call, &Query::declared(&call)?).await?;
-    let mut nodes = disk_forecast::nodes(&snapshot);
+    let mut nodes = views::node_infos(&snapshot);
     if !call.caller.is_allowed(|view| view.may_on_cluster(Operation::DescribeConfigs)) {
         for node in &mut nodes {
             node.configuration_warnings.clear();

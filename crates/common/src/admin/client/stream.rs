@@ -262,7 +262,7 @@ impl Understand for WatchItem {
         match frame.event.as_str() {
             "snapshot" => serde_json::from_str(&frame.data).map(|snapshot| Some(Self::Snapshot(snapshot))),
             "delta" => serde_json::from_str(&frame.data).map(|delta| Some(Self::Delta(delta))),
-            "past" | "day" => serde_json::from_str(&frame.data).map(|past| Some(Self::Past(past))),
+            "past" | "day" | "week" => serde_json::from_str(&frame.data).map(|past| Some(Self::Past(past))),
             _ => Ok(None),
         }
     }

@@ -1,10 +1,16 @@
 //! The ids with which changes can be undone.
 
-use std::sync::PoisonError;
+use std::sync::{Arc, PoisonError};
 
 use super::AdminClient;
 
 impl AdminClient {
+    /// Returns a client that shares the connections, and has made no change yet.
+    #[must_use]
+    pub fn for_next_command(&self) -> Self {
+        Self { undoable: Arc::default(), hazards: Arc::default(), ..self.clone() }
+    }
+
     /// The audit ids of this client's last change that can be undone. Empty if there was none, or if that change
     /// has too many entries to list.
     pub fn undoable(&self) -> Vec<String> {

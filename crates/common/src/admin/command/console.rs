@@ -31,6 +31,16 @@ pub trait Console: Send + Sync {
     ///
     /// # Errors If the input is closed, or a signal arrives.
     fn prompt(&self, question: &str) -> io::Result<String>;
+    /// Whether it shows every change in a dialog, which names the cluster. Even a harmless change is then confirmed.
+    fn is_dialog(&self) -> bool {
+        false
+    }
+    /// Asks the user whether to continue after a statement. The default is no.
+    ///
+    /// # Errors As [`Self::prompt`].
+    fn confirm(&self, statement: &str) -> io::Result<bool> {
+        Ok(matches!(self.prompt(&format!("{statement} Continue? [y/N] "))?.trim(), "y" | "Y" | "yes"))
+    }
     /// Resolves at SIGINT, SIGTERM or SIGHUP. The caller must then end the command; see [`signals::interrupted`].
     fn interrupted(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>>;
 }

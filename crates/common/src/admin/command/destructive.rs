@@ -26,11 +26,9 @@ pub fn needs_yes(effect: &str) -> CommandError {
 /// # Errors
 /// If the user does not agree.
 pub fn agree(console: &dyn Console, statement: &str) -> Result<(), CommandError> {
-    let typed = console.prompt(&format!("{statement} Continue? [y/N] "));
-    match typed.map_err(|error| CommandError::NotConfirmed(error.to_string()))?.trim() {
-        "y" | "Y" | "yes" => Ok(()),
-        _ => Err(CommandError::NotConfirmed("not confirmed".into())),
-    }
+    let is_confirmed =
+        console.confirm(statement).map_err(|error| CommandError::NotConfirmed(error.to_string()))?;
+    if is_confirmed { Ok(()) } else { Err(CommandError::NotConfirmed("not confirmed".into())) }
 }
 
 /// Starts an operation that may leave partitions with fewer replicas. If the node reports that it does, a user sees the

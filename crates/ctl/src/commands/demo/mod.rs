@@ -146,6 +146,7 @@ impl DemoArgs {
             context: Some(Context { name: "demo".into(), colour: None }),
             suggestions: call.target.suggestions.clone(),
             decoder: None,
+            commands: Arc::new(crate::commands::top::changes::DashboardCommands::new(call)),
         };
         chronik_tui::run_demo(&options, client, scenario).await
     }

@@ -75,7 +75,7 @@ pub(super) fn sort(nodes: &mut [NodeInfo], order: Sort) {
         Sort::Replicas => nodes.sort_by_key(|it| Reverse(it.node.replicas)),
         Sort::Log => nodes.sort_by_key(|it| Reverse(it.node.log_bytes)),
         Sort::DiskFree => nodes.sort_by_key(|it| it.node.disk_free_bytes.unwrap_or(u64::MAX)),
-        Sort::FullIn => nodes.sort_by_key(|it| it.disk_full_in_seconds.unwrap_or(u64::MAX)),
+        Sort::FullIn => nodes.sort_by_key(|it| it.node.disk_full_in_seconds.unwrap_or(u64::MAX)),
         Sort::Memory => nodes.sort_by_key(|it| Reverse(it.node.memory_bytes)),
         Sort::Cpu => nodes.sort_by_key(|it| Reverse(it.node.cpu_percent.map(whole))),
     }
@@ -147,7 +147,7 @@ fn full_in(forecast: &NodeInfo) -> String {
     const HOUR: u64 = 3600;
     const DAY: u64 = 24 * HOUR;
     known(forecast.disk_growth_bytes_per_second, |_| {
-        match forecast.disk_full_in_seconds.unwrap_or(u64::MAX) {
+        match forecast.node.disk_full_in_seconds.unwrap_or(u64::MAX) {
             seconds if seconds < 2 * HOUR => format!("{} min", seconds / 60),
             seconds if seconds < 2 * DAY => format!("{} h", seconds / HOUR),
             seconds if seconds <= MAX_FORECAST_DAYS * DAY => format!("{} d", seconds / DAY),

@@ -348,6 +348,7 @@ mod tests {
             memory_bytes: None,
             produce_p99_us: None,
             fsync_p99_us: None,
+            disk_full_in_seconds: None,
             cpu_percent: None,
             uptime_seconds: None,
             out_of_sync: 36,
@@ -361,8 +362,7 @@ mod tests {
         let forecasts = [(Some(500_000), Some(107_374)), (Some(-5), None), (None, None)];
         let forecast = |(node, (disk_growth_bytes_per_second, disk_full_in_seconds))| NodeInfo {
             disk_growth_bytes_per_second,
-            disk_full_in_seconds,
-            ..NodeInfo::new(node)
+            ..NodeInfo::new(NodeView { disk_full_in_seconds, ..node })
         };
         let mut nodes: Vec<_> = nodes().into_iter().zip(forecasts).map(forecast).rev().collect();
         list::sort(&mut nodes, list::Sort::FullIn);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use chronik_admin_types::v1::{
     ClientActivity, IsolationLevel, ReadRecordsRequest, RecordBytes, RecordOffsetsRequest, RecordView,
 };
-use chronik_common::admin::{AdminClient, AdminError};
+use chronik_common::admin::AdminClient;
 use chronik_common::record_text::escaped;
 use chronik_util::screen::hanging;
 use chronik_util::units::{bytes, count};
@@ -67,23 +67,34 @@ impl KeySample {
             keys: keys.into_iter().take(MAX_KEYS).collect(),
         }
     }
+}
 
-    async fn fetch(
-        client: &AdminClient,
-        topic: &str,
-        partition: i32,
-    ) -> Result<Result<Self, String>, AdminError> {
-        let isolation = IsolationLevel::ReadUncommitted;
-        let request = RecordOffsetsRequest { partitions: vec![partition], isolation, ..Default::default() };
-        let offsets = client.record_offsets(topic, &request).await?;
-        let Some(log) = offsets.partitions.first() else {
-            return Ok(Err(offsets.unavailable.into_iter().map(|it| it.reason).collect()));
-        };
-        let offset = log.log_start_offset.max(log.end_offset - i64::from(SAMPLE_RECORDS));
-        let max_records = Some(SAMPLE_RECORDS);
-        let request = ReadRecordsRequest { partition, offset, max_records, isolation, ..Default::default() };
-        Ok(Ok(Self::of(client.read_records(topic, &request).await?.records)))
+/// Reads the last records of a partition or, in a topic that has several, of the first few. Also returns the number of
+/// partitions that the topic has.
+pub(super) async fn recent_records(
+    client: &AdminClient,
+    topic: &str,
+    partition: Option<i32>,
+    max_partitions: usize,
+    max_records: u32,
+) -> Result<(i32, Vec<RecordView>), String> {
+    let isolation = IsolationLevel::ReadUncommitted;
+    let request =
+        RecordOffsetsRequest { partitions: Vec::from_iter(partition), isolation, ..Default::default() };
+    let offsets = client.record_offsets(topic, &request).await.map_err(|error| error.to_string())?;
+    if let Some(unavailable) = offsets.unavailable.into_iter().next() {
+        return Err(unavailable.reason);
     }
+    let mut records = Vec::new();
+    let logs = offsets.partitions.iter().filter(|log| log.log_start_offset < log.end_offset);
+    for log in logs.filter(|_| partition.is_some() || offsets.partition_count > 1).take(max_partitions) {
+        let offset = log.log_start_offset.max(log.end_offset - i64::from(max_records));
+        let (partition, max_records) = (log.partition, Some(max_records));
+        let request = ReadRecordsRequest { partition, offset, max_records, isolation, ..Default::default() };
+        records
+            .extend(client.read_records(topic, &request).await.map_err(|error| error.to_string())?.records);
+    }
+    Ok((offsets.partition_count, records))
 }
 
 const KEYS: [Column; 4] = [prose("KEY", 0), quantity("RECORDS", 0), number("BYTES", 0), number("SHARE", 0)];
@@ -100,8 +111,8 @@ impl PartitionLoad {
         let mut clients = vitals::fetch_optional(call, client, &query).await.filter(|list| list.total > 0)?;
         let mut sample = Ok(None);
         if clients.clients.iter().any(|it| it.produced_bytes_per_sec > 0.0) {
-            let fetched = KeySample::fetch(client, topic, partition).await;
-            sample = fetched.map_err(|error| error.to_string()).flatten().map(Some);
+            let fetched = recent_records(client, topic, Some(partition), 1, SAMPLE_RECORDS).await;
+            sample = fetched.map(|(_, records)| Some(KeySample::of(records)));
         }
         clients
             .clients
@@ -114,9 +125,11 @@ impl PartitionLoad {
         })
     }
 
-    pub(super) fn render(&self, width: Option<u16>) -> String {
+    /// `name` is that of the partition, if the command is about another object.
+    pub(super) fn render(&self, name: Option<&str>, width: Option<u16>) -> String {
+        let subject = name.map_or("Its clients".to_owned(), |name| format!("The clients of {name}"));
         let mut out = format!(
-            "Its clients in {}, with their byte rates in this partition:\n",
+            "{subject} in {}, with their byte rates in this partition:\n",
             vitals::period(&self.clients)
         );
         out += &(vitals::table(&self.clients, width) + "\n");

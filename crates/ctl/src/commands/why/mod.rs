@@ -2,13 +2,15 @@
 
 mod client;
 mod load;
+mod measured;
+mod producers;
 mod schemas;
 
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    ConnectionList, DESCRIBE_GROUP, GroupInfo, LIST_CONNECTIONS, Moment, Object, TIMELINE, TimelinePage,
-    partition_named,
+    CHANGING_GROUP_ID, ConnectionList, DESCRIBE_GROUP, GroupInfo, HOT_PARTITION, LIST_CONNECTIONS,
+    MeasurementFilter, Moment, Object, TIMELINE, TimelinePage, partition_named,
 };
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::{AdminClient, AdminError, explain_share, explain_stuck, lag_notes};
@@ -19,6 +21,8 @@ use clap::Args;
 use serde::Serialize;
 
 use self::load::PartitionLoad;
+use self::measured::Measured;
+use self::producers::ProducerChecks;
 use self::schemas::Stops;
 use crate::support::call::{Call, help_end};
 use crate::support::period::PeriodArgs;
@@ -44,12 +48,16 @@ struct Explanation {
     load: Option<PartitionLoad>,
     #[serde(skip_serializing_if = "Option::is_none")]
     schemas: Option<Stops>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    producers: Option<ProducerChecks>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    measurements: Option<Measured>,
 }
 
 /// The arguments of `why`.
 #[derive(Debug, Clone, Args)]
 #[command(after_help = help_end(&["why orders-3", "why topic orders --since 24h", "why node 2", "why group billing", "why client checkout"]))]
-#[command(mut_arg("since", |since| since.help("Only since a time, such as 03:00 (UTC), 2026-11-28T08:00:00Z, or 24h for a day ago [default: a week]")))]
+#[command(mut_arg("since", |since| since.help("Only since a time, such as 03:00 (UTC), 2026-11-28T08:00:00Z, or 24h for a day ago; also shows the measurements of that period [default: a week]")))]
 pub struct WhyArgs {
     /// Name of the topic, partition, node, group, user or key, optionally preceded by its kind; or `client` and a client id, application, user, group or IP address
     #[arg(required = true, num_args = 1..=2, value_name = "OBJECT", add = completion::objects())]
@@ -81,7 +89,7 @@ impl WhyArgs {
             call.note(truncation::HISTORY_UNAVAILABLE);
         }
         let named = Object::from(object.as_str());
-        let group = match &named {
+        let mut group = match &named {
             Object::Group(name) => group_state(&client, name).await.unwrap_or_else(|cause| {
                 call.note(&format!("The current state of the group is unknown: {cause}"));
                 None
@@ -90,6 +98,9 @@ impl WhyArgs {
             _ if self.object.len() == 1 => group_state(&client, &object).await.ok().flatten(),
             _ => None,
         };
+        if let Some(group) = group.as_mut().filter(|it| it.summary.members > 0 || it.partitions.is_empty()) {
+            add_client_observations(call, &client, group).await;
+        }
         let (consumers, schemas) = match &group {
             Some(group) => {
                 tokio::join!(
@@ -103,12 +114,31 @@ impl WhyArgs {
             Object::Partition(topic, index) => Some((topic.as_str(), *index)),
             _ => partition_named(&object).filter(|_| self.object.len() == 1),
         };
-        let load = match partition.filter(|_| period.until_ms.is_none()) {
+        let hot = group.as_ref().and_then(hot_partition);
+        let load = match partition.or(hot).filter(|_| period.until_ms.is_none()) {
             Some((topic, index)) => PartitionLoad::fetch(call, &client, topic, index).await,
             None => None,
         };
-        let explanation = Explanation { timeline, group, consumers, load, schemas };
-        let Explanation { timeline, group, consumers, load, schemas } = &explanation;
+        let hot = hot.map(|(topic, index)| format!("{topic}-{index}"));
+        let topic = match &named {
+            Object::Topic(name) => Some(name.clone()),
+            _ => (self.object.len() == 1 && group.is_none() && partition.is_none()).then(|| object.clone()),
+        };
+        let producers = match topic.as_ref().filter(|_| period.until_ms.is_none()) {
+            Some(topic) => ProducerChecks::fetch(call, &client, topic).await,
+            None => None,
+        };
+        let mut measurements = None;
+        if let Some((filter, topics)) =
+            measured_object(&named, group.as_ref(), topic).filter(|_| self.period.is_given())
+        {
+            match Measured::fetch(&client, filter, &topics, period).await {
+                Ok(measured) => measurements = Some(measured),
+                Err(error) => call.note(&format!("The measurements are unknown: {error}")),
+            }
+        }
+        let explanation = Explanation { timeline, group, consumers, load, schemas, producers, measurements };
+        let Explanation { timeline, group, consumers, load, schemas, producers, measurements } = &explanation;
         let names = || timeline.moments.iter().map(|moment| moment.id.clone()).collect();
         let table = |width| {
             let reported = consumers.as_ref().map_or_default(|it| render_consumers(it, width));
@@ -131,13 +161,53 @@ impl WhyArgs {
                 _ => render_timeline(timeline, width),
             };
             let next = group.as_ref().and_then(|it| Some(next_steps(it, it.share.as_ref()?, call)));
-            let load = load.as_ref().map_or_default(|load| load.render(width));
-            state.unwrap_or_default() + &load + &history + &next.unwrap_or_default()
+            let load = load.as_ref().map_or_default(|load| load.render(hot.as_deref(), width));
+            let producers = producers.as_ref().map_or_default(|it| it.render(&command, width));
+            let measured = measurements.as_ref().map_or_default(|it| it.render(width));
+            state.unwrap_or_default() + &load + &producers + &measured + &history + &next.unwrap_or_default()
         };
         let report = call.report("Timeline", &explanation, table, names)?;
         let note = truncation::older_entries(timeline.truncation, period, timeline.moments.len(), None);
         Ok(truncation::with_note(report, note, call))
     }
+}
+
+/// Selects the measurements of an object, and returns the topics whose principals explain them.
+fn measured_object(
+    named: &Object,
+    group: Option<&GroupInfo>,
+    topic: Option<String>,
+) -> Option<(MeasurementFilter, Vec<String>)> {
+    let none = MeasurementFilter::default();
+    Some(match (named, group) {
+        (_, Some(GroupInfo { summary, partitions, .. })) => {
+            let mut topics = summary.topics.clone();
+            let lag = |topic: &String| {
+                partitions.iter().filter(|it| it.topic == *topic).filter_map(|it| it.lag).sum::<i64>()
+            };
+            topics.sort_by_cached_key(|topic| -lag(topic));
+            (MeasurementFilter { group: Some(summary.group.clone()), ..none }, topics)
+        }
+        (Object::Group(name), None) => (MeasurementFilter { group: Some(name.clone()), ..none }, Vec::new()),
+        (Object::Node(id), None) => (MeasurementFilter { node: Some(*id), ..none }, Vec::new()),
+        _ => (MeasurementFilter { topic: topic.clone(), ..none }, vec![topic?]),
+    })
+}
+
+/// The partition whose keys explain the group's lag, if there is one.
+fn hot_partition(group: &GroupInfo) -> Option<(&str, i32)> {
+    let is_hot = group.diagnoses.iter().any(|it| it.code == HOT_PARTITION);
+    let oldest = group.partitions.iter().filter(|it| is_hot && it.first_unread_ms.is_some());
+    oldest.min_by_key(|it| it.first_unread_ms).map(|it| (it.topic.as_str(), it.partition))
+}
+
+/// Adds the observations that need the clients or the groups of all nodes.
+async fn add_client_observations(call: &Call<'_>, client: &AdminClient, group: &mut GroupInfo) {
+    let query = [("name", group.summary.group.clone())];
+    let list = tokio::time::timeout(GROUP_TIMEOUT, vitals::fetch_optional(call, client, &query)).await;
+    let observations =
+        list.into_iter().flatten().flat_map(|it| it.applications).flat_map(|it| it.observations);
+    group.observations.extend(observations.filter(|it| it.code == CHANGING_GROUP_ID).take(1));
 }
 
 const TABLE: [Column; 4] = [text("TIME (UTC)", 0), prose("WHAT", 0), text("BY", 0), prose("REASON", 1)];

@@ -304,7 +304,13 @@ impl<B: Backend> Fetch<B> {
             let (Ok(topic), None) = (&topic.found, outcome.error) else { continue };
             self.connection.count_records(topic.id, RecordApi::Fetch, outcome.size());
             activity.count_fetched((topic.id, partition), outcome.size() as u64);
-            consumption.note_position((topic.id, partition), offset, !outcome.records.is_empty(), now_ms);
+            consumption.note_position(
+                (topic.id, partition),
+                offset,
+                outcome.log_start_offset,
+                !outcome.records.is_empty(),
+                now_ms,
+            );
             let unstable = outcome.last_stable_offset..outcome.high_watermark;
             if self.conditions.read_committed && unstable.contains(&offset) {
                 activity.note_held((topic.id, partition));

@@ -47,6 +47,8 @@ pub type TopicLags = Arc<LagReport>;
 /// The result of one examination of these groups.
 pub struct LagReport {
     topics: Vec<TopicLag>,
+    /// The number of committed offsets that it has examined.
+    pub offsets: usize,
     /// The assessments of their consumers, by group.
     pub(super) assessments: BTreeMap<String, Vec<Assessment>>,
     /// The stuck groups that have no committed offset, and so no entry in `topics`.
@@ -127,6 +129,7 @@ impl ConsumerGroups {
         let uncovered = self.uncovered_dead_letters(groups.iter().map(|(report, _)| report));
         let known = Arc::new(LagReport {
             topics: topics.collect(),
+            offsets: groups.iter().map(|(_, partitions)| partitions.len()).sum(),
             stuck_without_offsets: stuck_without_offsets.collect(),
             assessments,
             uncovered,
@@ -245,6 +248,11 @@ fn topic_lag(group: &str, name: &str, partitions: &[&GroupPartition]) -> TopicLa
 }
 
 impl TopicLag {
+    /// The records that the group has not read, if every leader has responded.
+    pub fn records(&self) -> Option<u64> {
+        self.records.map(|records| records.max(0).unsigned_abs())
+    }
+
     /// The lag as Prometheus gets it.
     pub fn measured(&self, now_ms: i64) -> GroupLag {
         let whole = |number: i64| u64::try_from(number).unwrap_or(0);

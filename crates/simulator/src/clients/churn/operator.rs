@@ -9,7 +9,7 @@ use crate::clients::session::Session;
 use crate::network::MachineId;
 
 /// The reports that fill caches. A node records the uses of topics only for the last one, since it has no state files.
-const REPORTS: [&str; 9] = [
+const REPORTS: [&str; 11] = [
     "/metrics",
     "health",
     "topics",
@@ -17,6 +17,8 @@ const REPORTS: [&str; 9] = [
     "transactions",
     "clients",
     "traffic",
+    "traffic/usage?by=principal",
+    "measurements/state",
     "journal",
     "usage/topics",
 ];

@@ -1,4 +1,4 @@
-//! The last day: measurements, conditions, and what undoes each change, so that the dashboard can go back to any
+//! The last week: measurements, conditions, and what undoes each change, so that the dashboard can go back to any
 //! moment of it.
 //!
 //! Its size is bounded to about 40 MiB, the measurements included. The oldest data goes first.
@@ -15,7 +15,7 @@ use chronik_admin_types::v1::{self, Delta, NodeView, Snapshot, Verdict};
 
 pub use numbers::{Measure, Numbers};
 use samples::Samples;
-pub use series::{DAY_MS, HOUR_MS, Series};
+pub use series::{DAY_MS, HOUR_MS, Series, WEEK_MS};
 use steps::Steps;
 
 use crate::draw::hour::Condition;
@@ -25,7 +25,7 @@ const LOOK_MS: i64 = 6_000;
 /// A follower that lags by at least this many bytes counts as behind.
 pub const BEHIND_BYTES: u64 = 64 << 10;
 
-/// The last day.
+/// The last week.
 #[derive(Debug, Clone, Default)]
 pub struct Past {
     /// The measurements of nodes and groups.
@@ -74,14 +74,16 @@ impl Past {
             self.numbers.precede(node, cores);
         }
         let first = self.conditions.first().map_or(i64::MAX, |(at, _)| *at);
-        let before = past.verdicts.iter().filter(|from| from.at_ms < first);
-        self.conditions.splice(0..0, before.map(|from| (from.at_ms, from.verdict.into())));
+        let changes = past.verdicts.iter().flat_map(|from| {
+            [Some((from.at_ms, from.verdict.into())), from.until_ms.map(|at_ms| (at_ms, Condition::Unknown))]
+        });
+        self.conditions.splice(0..0, changes.flatten().filter(|(at_ms, _)| *at_ms < first));
     }
 
     fn note(&mut self, at_ms: i64, condition: Condition) {
         if self.conditions.last().is_none_or(|(_, last)| *last != condition) {
             self.conditions.push((at_ms, condition));
-            let old = self.conditions.partition_point(|(at, _)| *at < at_ms - DAY_MS);
+            let old = self.conditions.partition_point(|(at, _)| *at < at_ms - WEEK_MS);
             // The last of the old ones was in force until the first one that is kept.
             self.conditions.drain(..old.saturating_sub(1));
         }

@@ -1,4 +1,4 @@
-//! The measurements of nodes and consumer groups over the last day.
+//! The measurements of nodes and consumer groups over the last week.
 
 use std::collections::{BTreeMap, HashMap};
 

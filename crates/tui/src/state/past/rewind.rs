@@ -1,4 +1,4 @@
-//! Computes the cluster as it was at a moment of the last day: the cluster as it is, with everything undone that came
+//! Computes the cluster as it was at a moment of the last week: the cluster as it is, with everything undone that came
 //! after.
 //!
 //! What changed while the dashboard was open is known exactly. Earlier changes are undone according to the cluster's
@@ -107,6 +107,7 @@ impl Past {
         node.produce_p99_us = whole(Measure::ProduceP99);
         node.commit_p99_us = whole(Measure::CommitP99);
         node.fsync_p99_us = whole(Measure::FsyncP99);
+        node.disk_full_in_seconds = None;
         (node.uptime_seconds, node.records_in_per_second, node.log_bytes, node.wal_bytes) =
             (None, None, None, None);
     }
@@ -133,7 +134,7 @@ impl Past {
         self.steps.health_at(moment).unwrap_or(&now.health).clone()
     }
 
-    /// Returns the verdict at a moment. The reasons are not known for the time before the dashboard was opened.
+    /// Returns the verdict at a moment. The nodes have the findings from before the dashboard was opened.
     fn verdict_at(&self, now: &Snapshot, moment: i64) -> HealthReport {
         let next = self.conditions.partition_point(|(at, _)| *at <= moment);
         let from = next.checked_sub(1).map(|index| self.conditions[index]);

@@ -1,5 +1,5 @@
 //! A number over time: every value of the last minutes, and the largest one of every ten seconds of the last hour
-//! and of every five minutes of the last day.
+//! and of every five minutes of the last week.
 
 use std::collections::VecDeque;
 
@@ -9,8 +9,10 @@ const FINE_MS: i64 = 5 * 60_000 + 5_000;
 pub const HOUR_MS: i64 = 3_600_000;
 /// The length of the parts into which the last hour is divided, in milliseconds.
 pub const STEP_MS: i64 = 10_000;
-/// How long the largest value of each [`DAY_STEP_MS`] is kept, in milliseconds.
+/// A day, in milliseconds.
 pub const DAY_MS: i64 = 24 * HOUR_MS;
+/// How long the largest value of each [`DAY_STEP_MS`] is kept, in milliseconds.
+pub const WEEK_MS: i64 = 7 * DAY_MS;
 /// The length of the parts into which the time before the last hour is divided, in milliseconds.
 pub const DAY_STEP_MS: i64 = 300_000;
 /// How long a value holds if no other comes, in milliseconds. Large clusters send news every five seconds.
@@ -46,7 +48,7 @@ impl Series {
         for entry in self.coarse.drain(..old) {
             note_peak(&mut self.day, DAY_STEP_MS, entry);
         }
-        self.day.drain(..self.day.partition_point(|(at, _)| *at < at_ms - DAY_MS - DAY_STEP_MS));
+        self.day.drain(..self.day.partition_point(|(at, _)| *at < at_ms - WEEK_MS - DAY_STEP_MS));
     }
 
     /// Takes values from before everything that is known. They are `step_ms` apart, and the last one is from
@@ -61,7 +63,7 @@ impl Series {
         };
         for (back, value) in (0..).zip(values.iter().rev()) {
             let at_ms = until_ms - step_ms.max(1) * back;
-            if at_ms >= first || kept.len() as i64 > HOUR_MS / STEP_MS {
+            if at_ms >= first || kept.len() as i64 > WEEK_MS / DAY_STEP_MS {
                 continue;
             }
             if let Some(value) = value {
@@ -102,12 +104,7 @@ impl Series {
     /// Returns by how much the value grew per second in the 30 s before a moment; `None` if too little is known of that
     /// time.
     pub fn slope(&self, moment: i64) -> Option<f64> {
-        self.slope_over(moment, 30_000)
-    }
-
-    /// Returns by how much the value grew per second in the `length_ms` before a moment. A sixth of that time has to be
-    /// known.
-    pub fn slope_over(&self, moment: i64, length_ms: i64) -> Option<f64> {
+        let length_ms = 30_000;
         let window = || self.values().filter(|(at, _)| (moment - length_ms..=moment).contains(at));
         let (first, last) = (window().next()?, window().next_back()?);
         let known_ms = last.0 - first.0;

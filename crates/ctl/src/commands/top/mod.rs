@@ -3,6 +3,8 @@
 //!
 //! Must never arm the dashboard where the context forbids changes or nobody could confirm them.
 
+pub(crate) mod changes;
+
 use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use strum::IntoEnumIterator;
 
+use self::changes::DashboardCommands;
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::Risk;
 use crate::support::contexts::InUse;
@@ -144,6 +147,7 @@ impl TopArgs {
             theme: theme(call.session.environment, self.ascii),
             context: call.in_use.map(shown),
             decoder: decoder.map(Arc::new),
+            commands: Arc::new(DashboardCommands::new(call)),
         })
     }
 }

@@ -1,14 +1,20 @@
-//! `traffic`: shows the bytes within and between racks, and the settings that would reduce them.
+//! `traffic`: shows who uses the cluster, the bytes within and between racks, and the settings that would reduce them.
+
+pub(crate) mod usage;
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{RACK_TRAFFIC, RackTraffic, TrafficFlow, TrafficSaving};
+use chronik_admin_types::v1::{
+    RACK_TRAFFIC, RackTraffic, TRAFFIC_USAGE, TrafficFlow, TrafficSaving, TrafficUsage,
+};
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, grouped};
 use clap::Args;
+use serde::Serialize;
 
+use self::usage::UsageArgs;
 use crate::support::call::{Call, help_end};
 use crate::support::table::{Column, known, missing, number, prose, render, text};
 use crate::support::{completion, truncation};
@@ -24,27 +30,36 @@ pub(crate) const NAME_RACKS: &str = "set broker.rack on every node, and map the 
 
 /// The arguments of `traffic`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["traffic", "traffic --topic orders", "traffic --client-id billing -o json"]))]
+#[command(after_help = help_end(&["traffic", "traffic --by principal --since 24h", "traffic --prefix payments. --prefix search. --since 7d", "traffic --client-id billing -o json"]))]
 pub struct TrafficArgs {
     /// Only this topic
     #[arg(long, value_name = "TOPIC", add = completion::topics())]
     pub topic: Option<String>,
 
-    /// Only client ids that contain this text
-    #[arg(long, value_name = "TEXT")]
+    /// The selection of the usage.
+    #[command(flatten)]
+    pub usage: UsageArgs,
+
+    /// Only the traffic between racks of the client ids that contain this text
+    #[arg(long, value_name = "TEXT", conflicts_with_all = UsageArgs::IDS)]
     pub client_id: Option<String>,
 
-    /// Only the traffic of this node with its clients, and what it sends to other nodes
-    #[arg(long, value_name = "ID", value_parser = node_id(), add = completion::nodes())]
+    /// Only the traffic between racks of this node with its clients, and what it sends to other nodes
+    #[arg(long, value_name = "ID", conflicts_with_all = UsageArgs::IDS, value_parser = node_id(), add = completion::nodes())]
     pub node: Option<i32>,
 
-    /// Show at most this many flows and savings
+    /// Show at most this many rows, flows and savings
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_LIMIT)))]
     pub limit: u32,
 }
 
 impl TrafficArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
+        let (client, filter) = (call.client()?, self.usage.filter(self.topic.clone(), self.limit)?);
+        if self.usage.is_given() {
+            return usage::run(call, &client, &filter).await;
+        }
+        let has_usage = self.node.is_none() && self.client_id.is_none();
         let query = [
             ("node", self.node.map(|id| id.to_string())),
             ("topic", self.topic),
@@ -53,12 +68,31 @@ impl TrafficArgs {
             ("limit", Some((self.limit + 1).min(MAX_LIMIT).to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let mut traffic = call.client()?.fetch_current(&RACK_TRAFFIC, [], &query).await?;
+        let mut traffic = client.fetch_current(&RACK_TRAFFIC, [], &query).await?;
         let note = truncate(&mut traffic, self.limit as usize);
-        let report =
-            call.report("RackTraffic", &traffic, |width| tables(&traffic, width), || traffic.racks.clone())?;
+        let mut usage = None;
+        if has_usage {
+            match client.fetch_current(&TRAFFIC_USAGE, [], &filter.query()).await {
+                Ok(found) => usage = Some(found),
+                Err(error) => call.note(&format!("The usage by topic is unknown: {error}")),
+            }
+        }
+        let table = |width| {
+            let usage = usage.as_ref().map_or_default(|usage| usage::table(usage, width) + "\n");
+            usage + &tables(&traffic, width)
+        };
+        let body = WithUsage { traffic: &traffic, usage: usage.as_ref() };
+        let report = call.report("RackTraffic", &body, table, || traffic.racks.clone())?;
         Ok(truncation::with_note(report, note, call))
     }
+}
+
+#[derive(Serialize)]
+struct WithUsage<'a> {
+    #[serde(flatten)]
+    traffic: &'a RackTraffic,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    usage: Option<&'a TrafficUsage>,
 }
 
 /// Keeps the largest flows and savings. Returns a note if that omits savings.
@@ -148,7 +182,7 @@ fn missing_nodes(traffic: &RackTraffic, width: Option<u16>) -> String {
 
 fn tables(traffic: &RackTraffic, width: Option<u16>) -> String {
     if traffic.racks.is_empty() {
-        return "No traffic is counted, because no node sets broker.rack.\n".into();
+        return "No traffic between racks is counted, because no node sets broker.rack.\n".into();
     }
     if traffic.pairs.is_empty() {
         return format!("No matching traffic.\n{}", missing_nodes(traffic, width));

@@ -1,0 +1,174 @@
+//! Turns the keys for groups, topics and quotas into commands of `chronikctl`. The commands check the values.
+
+use chronik_admin_types::v1::GroupSummary;
+use chronik_util::{CommandLine, input};
+
+use super::State;
+use super::dialog::Wished;
+use super::users::EVERY_USER;
+use crate::act::Act;
+use crate::cmd::Wish;
+use crate::views::{Panel, View};
+
+/// The line in which a person types the value of a change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Input {
+    wish: Wish,
+    /// The title of the change.
+    pub title: String,
+    /// The values that can be typed.
+    pub hint: String,
+    /// The command without the value.
+    line: CommandLine,
+    /// What was typed.
+    pub text: String,
+}
+
+/// The output of a command, until the next key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Output {
+    /// The title of the change.
+    pub title: String,
+    /// Its lines.
+    pub lines: Vec<String>,
+    /// By how many lines it is scrolled.
+    pub scrolled: usize,
+}
+
+impl Input {
+    /// Returns the change; `None` while nothing has been typed.
+    pub(super) fn act(&self) -> Option<Act> {
+        let (text, line) = (Some(self.text.trim()).filter(|text| !text.is_empty())?, self.line.clone());
+        let line = match self.wish {
+            Wish::ResetOffsets => match text.to_lowercase().as_str() {
+                "earliest" => line.words("--to-earliest"),
+                "latest" => line.words("--to-latest"),
+                shift if shift.starts_with(['+', '-']) => {
+                    line.option("--shift-by", shift.trim_start_matches('+'))
+                }
+                _ => line.option("--to-time", text),
+            },
+            Wish::Retention => text.split_whitespace().fold(line, |line, value| match value {
+                _ if value.contains('=') => line.option("--set", value),
+                _ if value.ends_with(['B', 'b']) && input::bytes(value).is_ok() => {
+                    line.option("--set", format!("retention.bytes={value}"))
+                }
+                _ => line.option("--set", format!("retention.ms={value}")),
+            }),
+            Wish::Partitions => line.option("--partitions", text),
+            _ => text.split_whitespace().fold(line, |line, limit| match limit.split_once('=') {
+                Some(("in", rate)) => line.operand(format!("producer_byte_rate={rate}")),
+                Some(("out", rate)) => line.operand(format!("consumer_byte_rate={rate}")),
+                _ => line.operand(limit),
+            }),
+        };
+        Some(Act::of_command(self.title.clone(), line))
+    }
+}
+
+impl State {
+    /// Returns the command that a key stands for, or the line in which its value is typed.
+    pub(super) fn command_for(&self, wish: Wish) -> Result<Wished, String> {
+        let act = |title, line| Wished::Act(Act::of_command(title, line));
+        let input = |title, hint: &str, line| {
+            Wished::Value(Input { wish, title, hint: hint.to_owned(), line, text: String::new() })
+        };
+        Ok(match wish {
+            Wish::ResetOffsets => {
+                let GroupSummary { group, members, .. } = self.selected_group()?;
+                let line = CommandLine::new("group reset-offsets").operand(group).words(if *members > 0 {
+                    "--live"
+                } else {
+                    ""
+                });
+                let hint = "earliest, latest, a time such as 2h or 03:00, or +N or -N records";
+                input(format!("Reset the offsets of {group}"), hint, line)
+            }
+            Wish::Skip => {
+                let group = &self.selected_group()?.group;
+                act(format!("Skip a record of {group}"), CommandLine::new("group skip").operand(group))
+            }
+            Wish::Pause => match self.selected_group()? {
+                GroupSummary { group, state, .. } if state.ends_with("Paused") => {
+                    act(format!("Resume {group}"), CommandLine::new("group resume").operand(group))
+                }
+                GroupSummary { group, .. } => {
+                    act(format!("Pause {group}"), CommandLine::new("group pause").operand(group))
+                }
+            },
+            Wish::Retention => {
+                let topic = self.selected_topic()?;
+                let hint = "a time such as 3d, or a size for each partition such as 10GB";
+                input(
+                    format!("Set the retention of {topic}"),
+                    hint,
+                    CommandLine::new("topic alter").operand(topic),
+                )
+            }
+            Wish::Partitions => {
+                let topic = self.selected_topic()?;
+                let hint = format!("the new number; it has {}", self.data().model.partitions_of(topic).len());
+                input(
+                    format!("Add partitions to {topic}"),
+                    &hint,
+                    CommandLine::new("topic alter").operand(topic),
+                )
+            }
+            Wish::Quota => {
+                let (flag, name) =
+                    self.selected_quota_entity().ok_or("select a user or client in view T, u or 9")?;
+                let hint = "bytes per second on each node, such as in=10MB out=20MB";
+                input(
+                    format!("Set the quota of {name}"),
+                    hint,
+                    CommandLine::new("quota set").option(flag, name),
+                )
+            }
+            _ if self.undo_ids.is_empty() => {
+                return Err("this dashboard has no change to undo; see chronikctl audit".into());
+            }
+            _ => act(
+                "Undo the last change".into(),
+                self.undo_ids.iter().fold(CommandLine::new("undo"), CommandLine::operand),
+            ),
+        })
+    }
+
+    fn selected_group(&self) -> Result<&GroupSummary, &'static str> {
+        let (data, index) = (self.data(), self.selected_index());
+        let index = match (self.view, self.panel) {
+            (View::Groups, _) => index,
+            (View::Overview, Panel::Behind) => index.and_then(|index| index.checked_sub(data.nodes().len())),
+            _ => None,
+        };
+        index.and_then(|index| data.groups().get(index)).ok_or("select a group in view 5")
+    }
+
+    fn selected_topic(&self) -> Result<&str, &'static str> {
+        let model = self.data().model;
+        let name = self.selected_index().and_then(|index| match self.view {
+            View::Topics => Some(&model.topics.get(index)?.name),
+            View::Partitions => Some(&model.partitions().get(index)?.topic),
+            _ => None,
+        });
+        name.map(String::as_str).ok_or("select a topic in view 4")
+    }
+
+    /// A client without a login has only its id.
+    fn selected_quota_entity(&self) -> Option<(&'static str, &str)> {
+        let (data, index) = (self.data(), self.selected_index()?);
+        let principal = match self.view {
+            View::Traffic => &data.usage?.rows.get(index)?.name,
+            View::Users => &data.users.users.get(index)?.principal,
+            View::Clients => {
+                let client = data.clients.get(index)?;
+                match client.principal.as_ref().filter(|principal| *principal != "User:ANONYMOUS") {
+                    Some(principal) => principal,
+                    None => return Some(("--client-id", &client.client_id)),
+                }
+            }
+            _ => return None,
+        };
+        Some(("--user", principal.strip_prefix("User:").filter(|_| principal != EVERY_USER)?))
+    }
+}
