@@ -102,6 +102,15 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its fullest volume free"
           next: "chronikctl node list -o wide; chronikctl topic list"
 
+      - alert: ChronikDiskFilling
+        expr: max by (code) (chronik_health_finding{code="disk_filling"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node's disk will be full within six hours"
+          next: "chronikctl health"
+
       - alert: ChronikVolumeFaulty
         expr: chronik_volume_state{state!="healthy"} > 0
         for: 1m

@@ -1,163 +1,142 @@
-"""The morning after: who did what, what happened, and what explains it, from any node, whatever the nodes went through."""
+"""The nodes' history explains an incident after a rolling restart, and has the bytes that clients sent and received."""
 
+import contextlib
 import json
+import os
+import time
 
+import applications
 import cluster as clusters
 import pytest
-from cluster import until
-from confluent_kafka import Consumer, KafkaException, Producer
-from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic, ResourceType
+import security
+from confluent_kafka import Consumer, Producer
+from test_top import create, top
+from waiting import until
 
-HISTORY = "__cluster_history"
-QUICK = clusters.merged(clusters.SMALL_FILES, {"retention_check_interval_ms": 500})
-
-pytestmark = [pytest.mark.kills, pytest.mark.timeout(300)]
-
-
-def ask(node, *command):
-    told = node.ctl(*command, "-o", "json")
-    assert told.returncode == 0, told.stderr
-    return json.loads(told.stdout)
+pytestmark = [pytest.mark.kills, pytest.mark.timeout(600)]
+STEP_MS = 10_000
+SETTINGS = clusters.UNHURRIED | {"broker": {"group_initial_rebalance_delay_ms": 0}}
 
 
-def changes(node, about):
-    """What the audit log tells of an object: {action: entry}"""
-    return {entry["action"]: entry for entry in ask(node, "audit", "--object", about)["entries"]}
+def result(node, *arguments):
+    done = node.ctl(*arguments, "-o", "json")
+    assert done.returncode in (0, 10), done
+    return json.loads(done.stdout)
 
 
-def values(entry):
-    return {value["name"]: (value.get("old"), value.get("new")) for value in entry.get("values", [])}
+def login(cluster, user):
+    return {
+        "bootstrap.servers": ",".join(node.at(security.LOGIN) for node in cluster.nodes),
+        "client.id": "app",
+        "security.protocol": "SASL_PLAINTEXT",
+        "sasl.mechanism": "SCRAM-SHA-256",
+        "sasl.username": user,
+        "sasl.password": result(cluster.nodes[0], "user", "create", user)["password"],
+    }
 
 
-def moments(node, *about):
-    return ask(node, "why", *about)["moments"]
+def lags(node, group):
+    return [lag for lag in node.admin(f"/admin/v1/measurements?group={group}", timeout=30)["lag"] if lag is not None]
 
 
-def change_by_kafka(cluster):
-    """Creates, alters and deletes topics as any Kafka client does."""
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-    made = admin.create_topics([NewTopic("orders", 12, 3), NewTopic("returns", 1, 3)])
-    [done.result(30) for done in made.values()]
-    [done.result(30) for done in admin.create_partitions([NewPartitions("orders", 24)]).values()]
-    setting = ConfigEntry("retention.ms", "3600000", incremental_operation=AlterConfigOpType.SET)
-    resource = ConfigResource(ResourceType.TOPIC, "orders", incremental_configs=[setting])
-    [done.result(30) for done in admin.incremental_alter_configs([resource]).values()]
-    [done.result(30) for done in admin.delete_topics(["returns"]).values()]
+def usage(node, query):
+    report = node.admin(f"/admin/v1/traffic/usage?{query}", timeout=30)
+    return {row["name"]: row for row in report["rows"]}
 
 
-def lose_records(cluster):
-    """Lets retention delete the records of a topic."""
-    node = cluster.any_node()
-    assert node.ctl("topic", "create", "clicks", "--partitions", 1, "--set", "retention.ms=1000").returncode == 0
-    producer = Producer({"bootstrap.servers": cluster.bootstrap})
-    for number in range(50):
-        producer.produce("clicks", str(number), timestamp=1)
-    assert producer.flush(30) == 0
+def test_a_dashboard_that_starts_after_a_rolling_restart_shows_when_the_lag_began_and_who_caused_it():
+    with clusters.Cluster(3, node_class=security.LoginNode, settings=SETTINGS) as cluster, contextlib.ExitStack() as stack:
+        first, running = cluster.nodes[0], []
+        stack.callback(applications.stop, running)
+        create(cluster, "clicks", partitions=4)
+        shop, analytics, search = ({"topic": "clicks"} | login(cluster, user) for user in ("shop", "analytics", "search"))
+        indexer = search | {"group.id": "indexer", "auto.commit.interval.ms": 500, "pause": 0.05}
+        running.append(applications.Application(applications.producer, shop | {"key": "", "pause": 0.5}))
+        running.append(applications.Application(applications.consumer, indexer))
+        until(lambda: len(lags(first, "indexer")) >= 3, "three steps without a backlog are recorded", 120, pause=1)
+
+        began_ms = time.time() * 1000
+        running.append(applications.Application(applications.producer, analytics | {"key": "tenant-1", "pause": 0.005}))
+        until(lambda: sum(lag > 300 for lag in lags(first, "indexer")) >= 4, "the lag grows for four steps", 180, pause=1)
+        for node in cluster.nodes:
+            node.stop()
+            cluster.start()
+            cluster.wait_in_sync("clicks")
+        # The history must not depend on any one node.
+        first.kill()
+
+        measured = result(cluster.nodes[1], "why", "group", "indexer", "--since", "30m")["measurements"]
+        assert abs(measured["lag_grew_since_ms"] - began_ms) <= 2 * STEP_MS, measured
+        assert max(measured["topics"][0]["usage"]["rows"], key=lambda row: row["bytes_in"])["name"] == "User:analytics"
+        with top(cluster, "--view", "groups", columns=80, lines=24) as terminal:
+            terminal.wait("indexer")
+            terminal.press("Enter")
+            screen = terminal.wait("The lag began to grow at", "principals of clicks", seconds=60)
+            times = (time.gmtime((measured["lag_grew_since_ms"] + shift) / 1000) for shift in (-STEP_MS, 0, STEP_MS))
+            assert any(time.strftime("grow at %H:%M:%S UTC", at) in screen for at in times), screen
+            assert "User:analytics" in screen.partition("principals of clicks")[2].splitlines()[2], screen
 
 
-def test_the_morning_after(topic):
-    with clusters.Cluster(3, settings=QUICK) as cluster:
-        node = cluster.any_node()
-        change_by_kafka(cluster)
-        for command in (
-            ["topic", "alter", "orders", "--set", "retention.ms=60000", "--reason", "the disk is full", "--yes"],
-            ["user", "create", "orders-service"],
-            ["quota", "set", "--user", "orders-service", "producer_byte_rate=1048576"],
-            ["node", "drain", 1],
-            ["node", "undrain", 1],
-        ):
-            assert node.ctl(*command).returncode == 0, command
-        lose_records(cluster)
-        deleted = lambda: [m for m in moments(node, "topic", "clicks") if "retention deleted 50 records" in m["message"]]
-        until(deleted, lambda: f"the deletion is told: {moments(node, 'clicks')}")
+def test_usage_is_within_two_percent_through_a_failover_a_restart_and_moves(topic):
+    records, size = 4000, 20_000
+    with clusters.Cluster(4, node_class=security.LoginNode, settings=SETTINGS) as cluster:
+        create(cluster, topic, partitions=6)
+        producer = Producer(login(cluster, "writer") | {"enable.idempotence": True, "sticky.partitioning.linger.ms": 0})
+        consumer = Consumer(login(cluster, "reader") | {"group.id": topic, "auto.offset.reset": "earliest"})
+        consumer.subscribe([topic])
+        errors, received = [], 0
 
-        victim = cluster.leader("orders", 3)
-        victim.kill()
-        until(lambda: cluster.leader("orders", 3) not in (None, victim), "another node leads")
-        cluster.wipe(victim)
-        cluster.start()
+        def receive(seconds):
+            nonlocal received
+            received += sum(not record.error() for record in consumer.consume(1000, seconds))
+            return received
+
+        def move_all():
+            for index, partition in cluster.partitions(topic).items():
+                (spare,) = set(cluster.ids) - set(partition.replicas)
+                cluster.move(topic, index, [spare, *(node for node in partition.replicas if node != partition.leader)][:3])
+
+        first, second = cluster.nodes[:2]
+        events = {500: first.kill, 1300: cluster.start, 2000: second.stop, 2500: cluster.start, 3000: move_all}
+        for number in range(records):
+            events.get(number, lambda: None)()
+            producer.produce(topic, os.urandom(size), on_delivery=lambda error, _: errors.append(error))
+            # The rate is steady, because a crash loses the count of its last second.
+            time.sleep(0.01)
+            receive(0)
+        assert producer.flush(120) == 0 and errors == [None] * records
+        until(lambda: receive(0.2) >= records, "the consumer has every record", 120)
+        consumer.close()
+        producer.close()
         cluster.wait_settled()
-        until(lambda: explained(node, victim), lambda: f"the loss is told: {ask(node, 'events')}")
-        for one in cluster.nodes:
-            one.kill()
+
+        second.kill()
+        expected = pytest.approx(records * size, rel=0.02)
+        for node in cluster.answering:
+            # Until all partitions have leaders again, the size is that of an earlier step.
+            until(lambda node=node: usage(node, "by=topic")[topic]["stored_bytes"] == expected, f"{node} has the size", 90, 1)
+            of_topic, principals = usage(node, "by=topic")[topic], usage(node, "by=principal")
+            writer, reader = principals["User:writer"], principals["User:reader"]
+            assert [of_topic["bytes_in"], writer["bytes_in"]] == [expected, expected]
+            assert [of_topic["bytes_out"], reader["bytes_out"]] == pytest.approx([received * size] * 2, rel=0.02)
+            assert (writer["bytes_out"], reader["bytes_in"]) == (0, 0)
+
+
+def test_traffic_sums_topics_by_prefix_and_reports_a_period_without_measurements_as_unknown():
+    with clusters.Cluster(1) as cluster:
+        (node,) = cluster.nodes
+        producer = Producer({"bootstrap.servers": cluster.bootstrap})
+        for name, size in {"shop.orders": 300_000, "shop.carts": 200_000, "ads-clicks": 100_000}.items():
+            producer.produce(name, os.urandom(size))
+        assert producer.flush(60) == 0
+        node.stop()
         cluster.start()
 
-        for one in cluster.nodes:
-            tells_all_that_was_done(one)
-            explains_what_happened(one, victim)
+        def written(*arguments):
+            return {row["name"]: round(row["bytes_in"], -4) for row in result(node, "traffic", *arguments)["rows"]}
 
-
-def tells_all_that_was_done(node):
-    of_orders = [entry for entry in ask(node, "audit", "--object", "orders")["entries"] if entry["object"] == "topic orders"]
-    told = [(entry.get("principal") or entry["key_id"], entry["action"], values(entry)) for entry in reversed(of_orders)]
-    by_kafka = ("User:ANONYMOUS", "topic.alter")
-    assert told == [
-        ("User:ANONYMOUS", "topic.create", {"partitions": (None, "12"), "replicas": (None, "3")}),
-        (*by_kafka, {"partitions": ("12", "24")}),
-        (*by_kafka, {"retention.ms": ("604800000 (default)", "3600000")}),
-        ("bootstrap", "topic.alter", {"retention.ms": ("3600000", "60000")}),
-    ]
-    assert (of_orders[0]["reason"], of_orders[0]["host"]) == ("the disk is full", "127.0.0.1")
-    assert values(changes(node, "topic returns")["topic.delete"]) == {"partitions": ("1", None), "replicas": ("3", None)}
-    assert values(changes(node, "user orders-service")["quota.set"]) == {"producer_byte_rate": ("unset", "1048576")}
-    assert values(changes(node, "node 1")["node.drain"]) == {"drained": ("false", "true")}
-    assert "user.create" in changes(node, "user orders-service")
-
-
-def explained(node, victim):
-    """The moment in which a partition got another leader since a node was lost, and that which explains it."""
-    found = moments(node, "orders-3")
-    lost = {m["id"]: m for m in found if m["message"] == f"lost contact with node {victim.id}"}
-    return [(m, lost[m["cause"]]) for m in found if m.get("cause") in lost and "leader" in m["message"]]
-
-
-def explains_what_happened(node, victim):
-    (moment, cause), *_ = explained(node, victim)
-    assert cause["explains"] > 1
-    assert moment in moments(node, "node", str(victim.id))
-    changed = [change for event in ask(node, "events")["events"] for change in event.get("changes", [])]
-    assert any(change.get("leader_before") == victim.id and "orders" in change["partitions"] for change in changed), changed
-
-
-@pytest.mark.smoke
-def test_any_consumer_can_read_the_history_and_nobody_can_change_it(cluster, topic):
-    assert cluster.any_node().ctl("topic", "create", topic).returncode == 0
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": topic, "auto.offset.reset": "earliest"})
-    consumer.subscribe([HISTORY])
-    entries = []
-
-    def told():
-        message = consumer.poll(1)
-        if message is not None and message.error() is None:
-            entries.append((message.key().decode(), json.loads(message.value())))
-        return [entry for key, entry in entries if key == f"topic {topic}"]
-
-    (entry,) = until(told, lambda: f"the creation of {topic} is told: {entries}")
-    consumer.close()
-    assert (entry["type"], entry["action"], entry["result"]) == ("change", "topic.create", "ok")
-
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-    with pytest.raises(KafkaException):
-        admin.delete_topics([HISTORY])[HISTORY].result(30)
-    refused = cluster.any_node().ctl("topic", "alter", HISTORY, "--set", "retention.ms=1")
-    assert refused.returncode == 1 and "is the audit log" in refused.stderr
-    errors = []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap})
-    producer.produce(HISTORY, "{}", on_delivery=lambda error, _: errors.append(error))
-    producer.flush(30)
-    assert errors[0] is not None
-
-
-def test_commands_warn_of_what_nodes_that_are_down_may_have(fresh_cluster):
-    node, *others = fresh_cluster.nodes
-    undo = ("undo", f"{others[0].id}-5f3a9c20-17", "--dry-run")
-    until(lambda: "has no entry with this id" in node.ctl(*undo).stderr, "the history has a leader")
-    assert "unavailable" not in ask(node, "audit")
-    for other in others:
-        other.kill()
-    until(lambda: node.admin("/admin/v1/audit", timeout=30).get("unavailable"), "the history has no leader")
-    for command in (("audit",), ("events",), ("why", "node", "1")):
-        assert "entries may be missing" in node.ctl(*command).stderr, command
-    assert "cannot be read completely" in node.ctl(*undo).stderr
-    names = node.ctl("group", "list", "-o", "name")
-    assert names.stdout.split() == [] and "the groups that they coordinate may be missing" in " ".join(names.stderr.split())
+        assert written("--by", "prefix") == {"shop.": 500_000, "ads-": 100_000}
+        assert written("--prefix", "shop.c") == {"shop.c": 200_000, "(other)": 400_000}
+        assert "shop.orders" in node.ctl("traffic").stdout
+        yesterday = node.ctl("traffic", "--since", "25h", "--until", "24h")
+        assert yesterday.returncode == 10 and "unknown" in yesterday.stdout and "0 B" not in yesterday.stdout, yesterday

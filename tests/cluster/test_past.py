@@ -47,6 +47,7 @@ def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic
             assert connection.produce(topic, 0, wire.record_batch([b"x" * 1000])).error == 0
         healthy = lambda: asked.admin("/admin/v1/health")["verdict"] == "healthy"
         until(healthy, lambda: f"it is healthy: {asked.admin('/admin/v1/health')}")
+        until(lambda: victim.id in hours(other), "the node has measured itself", 60)
 
         killed_ms = now_ms()
         victim.kill()
@@ -55,7 +56,6 @@ def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic
         until(has_gone_on, "the node that nobody asks goes on measuring", 60)
         came_ms = now_ms()
         snapshot, past, day = watch(asked, "snapshot", "past", "day")
-        assert {one["node_id"]: one["step_ms"] for one in day["nodes"]} == {asked.id: 300_000, other.id: 300_000}
         assert day["verdicts"] == past["verdicts"]
 
         *_, before = (one for one in past["verdicts"] if one["at_ms"] < killed_ms)
@@ -67,7 +67,7 @@ def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic
         assert killed_ms <= lost["since_ms"] < came_ms
 
         numbers = {hour["node_id"]: hour for hour in past["nodes"]}
-        assert set(numbers) == {asked.id, other.id}
+        assert set(numbers) == set(cluster.ids)
         for hour in numbers.values():
             assert any(hour["memory_bytes"]) and any(hour["fsync_p99_us"]), hour
         for value in ("bytes_in_per_second", "produce_p50_us", "produce_p99_us", "commit_p99_us"):

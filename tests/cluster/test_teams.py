@@ -231,6 +231,15 @@ REQUESTS = {
         ("topics/aq7.gone/undelete", {"new_name": "$.@"}),
     ],
     "GET traffic": ["", "traffic?topic=$.@", "traffic?client_id=q7"],
+    "GET traffic/usage": [
+        "",
+        "traffic/usage?by=principal",
+        "traffic/usage?by=prefix",
+        "traffic/usage?by=principal&topic=$.@",
+        f"traffic/usage?principal={A}",
+    ],
+    "GET measurements": ["", "measurements?topic=$.@", "measurements?group=$.@", f"measurements?principal={A}"],
+    "GET measurements/state": [""],
     "GET transactions": [""],
     "POST transactions/abort": [("transactions/abort", {"transactional_id": "$.@"})],
     "GET usage/topics": ["", "usage/topics?name=$.@"],
@@ -447,6 +456,7 @@ COMMANDS = """
     group reset-offsets aq7.app --to-latest --dry-run, transaction list, transaction abort aq7.tx --dry-run, client list,
     why aq7.orders, why aq7.orders-0, why group aq7.app, why client aq7-app --since 30m, why node 1, events, top --once,
     top --view groups, top --view clients, top --view partitions, doctor, traffic, schema list, schema list aq7.orders-value,
+    traffic --by principal, traffic --by prefix --since 1h, top --view traffic, why group aq7.app --since 1h,
     schema show aq7.orders-value, schema usage aq7.orders, schema delete aq7.orders-value --dry-run
 """
 

@@ -1,5 +1,9 @@
 """`chronikctl top` in a real terminal, on real nodes: each view, an action, a node that dies, a recording."""
 
+import contextlib
+import time
+
+import applications
 import cluster as clusters
 import confluent_kafka
 import pytest
@@ -33,14 +37,14 @@ def create(cluster, topic, partitions=3):
     cluster.wait_in_sync(topic)
 
 
-@pytest.mark.parametrize(("columns", "lines"), [(120, 40), (80, 24)])
+@pytest.mark.parametrize(("columns", "lines"), [(140, 40), (80, 24)])
 def test_every_view_is_a_key_away(cluster, topic, columns, lines):
     create(cluster, topic)
     with top(cluster, columns=columns, lines=lines) as terminal:
         terminal.wait("1 overview]", "live")
         for number, (view, says) in enumerate(VIEWS, 1):
             terminal.press(str(number))
-            terminal.wait(f"[{number} {view if columns > 80 else ABBREVIATED.get(view, view)}]", says)
+            terminal.wait(f"[{number} {view if columns > 120 else ABBREVIATED.get(view, view)}]", says)
         terminal.press("?")
         terminal.wait("keys", "next panel of the overview")
         terminal.press("Escape")
@@ -127,3 +131,66 @@ def test_a_topic_shows_its_settings_and_clients_and_a_client_its_latency():
             terminal.type("9/checkout")
             terminal.wait("▌checkout", "Produce latency")
         assert "checkout" in node.ctl("top", "--view", "clients").stdout
+
+
+def test_a_stuck_group_is_cured_with_keystrokes_alone(unhurried_cluster, topic):
+    create(unhurried_cluster, topic, partitions=1)
+    connection = {"bootstrap.servers": unhurried_cluster.bootstrap}
+    producer = confluent_kafka.Producer(connection)
+    for value in ("first", "poison", "last"):
+        producer.produce(topic, value)
+    assert producer.flush(30) == 0
+    processed = []
+
+    def worker(config):
+        """Commits each record, and reads the poison record again and again."""
+        with contextlib.closing(confluent_kafka.Consumer(config)) as consumer:
+            consumer.subscribe([topic])
+            while True:
+                record = consumer.poll(0.2)
+                if record and record.value() == b"poison":
+                    consumer.seek(confluent_kafka.TopicPartition(topic, 0, record.offset()))
+                    time.sleep(0.2)
+                elif record and not record.error():
+                    consumer.commit(record, asynchronous=False)
+                    processed.append(record.value())
+                yield 0
+
+    settings = {"group.id": "billing", "group.protocol": "consumer", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    with contextlib.ExitStack() as stack:
+        stack.callback(applications.stop, [applications.Application(worker, connection | settings)])
+        until(lambda: processed, "the first record is processed", 60)
+        terminal = stack.enter_context(top(unhurried_cluster, "--rw", columns=80, lines=24))
+        terminal.wait("ARMED")
+        terminal.press("5")
+        terminal.wait("billing")
+        terminal.press("X")
+        terminal.wait("> Cancel <", "chronikctl group skip billing", f"{topic}-0"[-10:])
+        assert processed == [b"first"]
+        terminal.press("Right", "Enter")
+        terminal.wait("U undoes it", seconds=60)
+        until(lambda: b"last" in processed, "the group continues", 60)
+        assert "group.skip" in unhurried_cluster.nodes[0].ctl("audit", "-o", "json").stdout
+
+
+def test_a_change_of_a_topic_has_the_preview_and_the_undo_of_its_command(unhurried_cluster, topic):
+    create(unhurried_cluster, topic, partitions=1)
+
+    def is_changed():
+        return "2592000000" in unhurried_cluster.nodes[0].ctl("topic", "describe", topic, "-o", "json").stdout
+
+    with top(unhurried_cluster, "--view", "topics", "--rw", columns=80, lines=24) as terminal:
+        terminal.wait(topic[:10], "ARMED")
+        terminal.type(f"/{topic[:20]}")
+        terminal.press("Enter", "R")
+        terminal.type("30d")
+        terminal.press("Enter")
+        terminal.wait("> Cancel <", "retention.ms")
+        assert not is_changed()
+        terminal.press("Right", "Enter")
+        terminal.wait("U undoes it")
+        until(is_changed, "the retention is set")
+        terminal.press("U")
+        terminal.wait("> Cancel <", "chronikctl undo")
+        terminal.press("Right", "Enter")
+        until(lambda: not is_changed(), lambda: f"the change is undone:\n{terminal.screen()}")

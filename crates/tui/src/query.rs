@@ -102,9 +102,13 @@ async fn series(client: &AdminClient, subject: Subject, period: Period) -> Optio
     }
     let measurements = client.fetch_current(&MEASUREMENTS, [], &filter.query()).await.ok()?;
     usage.since_ms = growth_start(&measurements, &measurements.lag).or(usage.since_ms);
-    let usage = match (&usage.topic, &usage.principal) {
+    let mut usage = match (&usage.topic, &usage.principal) {
         (None, None) => None,
         _ => Some(client.fetch_current(&TRAFFIC_USAGE, [], &usage.query()).await.ok()?),
     };
+    // A group's lag comes from the producers, so these come first.
+    if let (Subject::Group(..), Some(usage)) = (&subject, &mut usage) {
+        usage.rows.sort_by_key(|row| std::cmp::Reverse(row.bytes_in));
+    }
     Some(SeriesReport { subject, period, measurements, usage })
 }

@@ -29,7 +29,7 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("coordinator/service/confirmation", "lists the confirmed partitions, and a failure confirms none"),
     ("coordinator/service/group_deletion", "lists the groups that are certainly absent"),
     ("coordinator/service/shares", "the next poll covers the partition"),
-    ("ctl/commands/doctor", "`None` is a port that accepts connections"),
+    ("ctl/commands/doctor/mod", "`None` is a port that accepts connections"),
     ("ctl/commands/traffic/mod", "an optional excerpt below another output"),
     ("ctl/commands/why/mod", "only guesses that a name without a kind is a group's"),
     ("kafka/request", "the client id only describes a request that is rejected"),
@@ -44,6 +44,7 @@ const EMPTY_RESULTS: &[Exception] = &[
     ("node/coordinators/share_copy/mod", "collects the errors of writes"),
     ("node/coordinators/share_copy/mod", "collects the errors of registrations"),
     ("node/data/history/reading", "the default has no end, which marks the history as unreadable"),
+    ("operations/status/measurements/queries", "a metric is absent while it is unknown"),
     (
         "operations/status/metrics",
         "fails only at a stop or after a panic, and the node decides nothing by it",
