@@ -40,6 +40,7 @@ FIRST_APPLICATION = "applications/first-application.md"
 # The heading up to which a page's reader has followed the quick start. The readers of other pages have finished it.
 BEGINS_AT = {
     QUICK_START: "Configure",
+    "setup/development.md": "Configure",
     "setup/standalone.md": "Configure",
     "data/schema-registry.md": "Configure",
     "diagnosis/disasters.md": "Use",
@@ -58,6 +59,8 @@ NOT_RUN = {
     (FIRST_APPLICATION, "sh"): "they download the client libraries; provide_client_libraries uses those of tests/install.sh",
     ("setup/kubernetes.md", "sh"): "they need Docker or Kubernetes; tests/containers runs the image and the chart",
     ("reference/performance.md", "bash"): "the benchmark takes many minutes; bench/tests tests it",
+    (QUICK_START, "sh"): "it runs until Ctrl-C, or needs three hosts; see test_development.py and test_secure_setup.py",
+    ("setup/security.md", "sh"): "they need three hosts; test_secure_setup.py has them",
     ("setup/deployment.md", "sh"): "users, firewalls, services and Prometheus of a real host: they want root",
     ("diagnosis/troubleshooting.md", "sh"): "the journal and the log file of a real host",
     ("data/timelines.md", "sh"): "these need a copy of the cluster; test_timelines.py has one",

@@ -261,7 +261,8 @@ NEED_AN_UNBOUND_KEY = """
     GET debug/bundle/{id}, GET erasures/{topic}, POST erasures/{topic}, GET keys, POST keys, DELETE keys/{id},
     POST link-promotions, GET links, POST links, DELETE links/{link}, GET links/{link}, PATCH links/{link},
     POST links/{link}/compare, POST links/{link}/pause, POST links/{link}/reattach, POST links/{link}/resume,
-    GET nodes/{id}/can-stop, POST nodes/{id}/drain, GET nodes/{id}/replacement, POST nodes/{id}/replacement,
+    POST nodes/{id}/benchmark, GET nodes/{id}/can-stop, POST nodes/{id}/drain,
+    GET nodes/{id}/replacement, POST nodes/{id}/replacement,
     POST nodes/{id}/undrain, POST operations/{id}/cancel, POST promote, POST recovery, POST restore, PATCH settings, GET storage,
     POST topics/{topic}/verify-link, POST transactions/acknowledge, GET usage/keys, GET usage/users
 """

@@ -128,8 +128,8 @@ class Connection:
             raise KafkaError("ApiVersions", code)
         return {key: (low, high) for key, low, high in answer.array(lambda: (answer.i16(), answer.i16(), answer.i16()))}
 
-    def metadata(self, topic):
-        answer = self.call(METADATA, 8, struct.pack(">i", 1) + string(topic) + b"\0\0\0")
+    def metadata(self, topic, create=False):
+        answer = self.call(METADATA, 8, struct.pack(">i", 1) + string(topic) + bytes([create, 0, 0]))
         answer.i32()
 
         def broker():

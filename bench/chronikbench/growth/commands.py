@@ -140,7 +140,7 @@ CHANGES: list[Change] = [
 ]
 OMISSIONS = {
     "It sends no request to a cluster": [
-        *("cert create", "cert renew", "completions"),
+        *("cert create", "cert renew", "config create", "completions"),
         *(f"context {verb}" for verb in ("add", "list", "login", "logout", "remove", "show", "use")),
     ],
     "It starts a cluster of its own": ["demo"],

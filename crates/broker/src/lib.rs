@@ -18,5 +18,6 @@ pub use chronik_node::base::partitions::Partitions;
 pub use chronik_node::base::resources::{IS_OPTIMISED, Resources};
 pub use node::Node;
 pub use startup::{
-    Host, MarkAction, RecoveryError, Running, StartError, mark_snapshot, recover_metadata, start,
+    Host, MarkAction, Mistake, RecoveryError, Running, StartError, check_files, check_first_start,
+    mark_snapshot, recover_metadata, start,
 };

@@ -10,6 +10,27 @@ pub struct ConfigView {
     pub node_id: i32,
     /// Sorted by name.
     pub entries: Vec<ConfigEntry>,
+    /// Its Kafka listeners, the default one first; absent if the node runs version 2.6.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub listeners: Vec<ListenerView>,
+}
+
+/// The requirements of a Kafka listener for its clients.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ListenerView {
+    /// Its name.
+    pub name: String,
+    /// Whether it uses TLS.
+    pub tls: bool,
+    /// Whether it presents the same certificate as the admin API.
+    pub has_admin_certificate: bool,
+    /// Whether clients must present a certificate.
+    pub requires_client_certificate: bool,
+    /// Its SASL mechanisms.
+    pub sasl: Vec<String>,
+    /// The port of the schema registry, if that has this listener's TLS and logins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schema_registry_port: Option<u16>,
 }
 
 /// One value of a node's configuration.

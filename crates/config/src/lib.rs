@@ -18,6 +18,7 @@ mod config_source;
 mod config_view;
 mod data_dir;
 mod declaration;
+mod development;
 mod discovery;
 mod error;
 mod exposure;
@@ -63,8 +64,9 @@ pub use api_key::{ApiKey, ApiKeyError};
 pub use changed_value::ChangedValue;
 pub use client_racks::ClientRacks;
 pub use config_source::{ConfigKind, ConfigSource};
-pub use config_view::{ConfigEntry, ConfigView};
+pub use config_view::{ConfigEntry, ConfigView, ListenerView};
 pub use declaration::{FromValue, Key};
+pub use development::{DevelopmentPorts, load_development};
 pub use discovery::DnsName;
 pub use error::{ConfigError, ConfigErrorKind};
 pub use exposure::OpenPort;
@@ -89,6 +91,8 @@ use chronik_util::HostPort;
 
 /// The file that `chronik-server cluster` reads if none is named. The commands use it to find the node of this machine.
 pub const CLUSTER_CONFIG_FILE: &str = "/etc/chronik/chronik.toml";
+/// The file from which the systemd service reads its environment variables.
+pub const SERVICE_VARIABLES_FILE: &str = "/etc/chronik/chronik.env";
 /// The name of the Kafka listener that every node has, at `bind.kafka`.
 pub const DEFAULT_LISTENER: &str = "default";
 /// The ids that a node can have.

@@ -12,7 +12,7 @@ use super::settings::{SCHEMA_REGISTRY_BIND, SCHEMA_REGISTRY_ENABLED, SCHEMA_REGI
 use super::{DEFAULT_LISTENER, KafkaListener, NodeConfig};
 
 /// The port that Confluent's clients expect.
-const PORT: u16 = 8081;
+pub(super) const PORT: u16 = 8081;
 
 impl NodeConfig {
     /// Returns the registry's Kafka listener with the registry's address; `None` if the registry is not enabled.

@@ -14,7 +14,7 @@ use super::{
     Formation, NodeConfig, NodeTlsConfig, OAuthBearerConfig, ObjectStoreConfig, Origin, Protection, TlsFiles,
     TrustedProxies, listener, settings,
 };
-use crate::{ConfigEntry, ConfigView};
+use crate::{ConfigEntry, ConfigView, KafkaListener, ListenerView};
 
 /// Where each setting was made, and the values of the [declared settings](super::settings).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -36,6 +36,7 @@ pub struct Origins {
     pub(super) store_settings: Box<super::object_store::ObjectStoreSettings>,
     pub(super) required_logins: Logins,
     pub(super) exposed_secret: Option<super::ConfigError>,
+    pub(super) is_development: bool,
 }
 
 impl Origins {
@@ -110,7 +111,26 @@ impl NodeConfig {
             entries.push(ConfigEntry { origin: policy::INHERITED.to_owned(), ..entry });
         }
         entries.sort_by(|a, b| a.name.cmp(&b.name));
-        ConfigView { node_id: self.node_id, entries }
+        let listeners = self.kafka_listeners().into_iter().map(|it| self.listener_view(it)).collect();
+        ConfigView { node_id: self.node_id, entries, listeners }
+    }
+
+    fn listener_view(&self, listener: KafkaListener) -> ListenerView {
+        let tls = listener.tls.as_ref();
+        ListenerView {
+            tls: tls.is_some(),
+            has_admin_certificate: tls
+                .zip(self.admin_tls.as_ref())
+                .is_some_and(|(own, admin)| own.cert_file == admin.cert_file),
+            requires_client_certificate: tls
+                .is_some_and(|it| it.client_ca_file.is_some() && !it.client_cert_optional),
+            sasl: listener.sasl.iter().map(|it| it.name().to_owned()).collect(),
+            schema_registry_port: self
+                .registry_listener()
+                .filter(|it| it.name == listener.name)
+                .map(|it| it.advertise.port),
+            name: listener.name,
+        }
     }
 
     /// Whether a setting was made, by its name in the file.

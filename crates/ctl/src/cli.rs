@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use chronik_common::admin::command::{
-    CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, LOCAL_COMMANDS, Output, Report, Session,
-    Suggestions, Terminal, deliver, supervise,
+    CHRONIKCTL, CommandError, CommonArgs, Console, EXIT_CODES, Output, Report, Session, Suggestions,
+    Terminal, deliver, is_local_command, supervise,
 };
 use chronik_config::Environment;
 use chronik_util::CommandLine;
@@ -26,7 +26,7 @@ use crate::commands::config::ConfigCommand;
 use crate::commands::context::{ContextCommand, SELECTION_HELP};
 use crate::commands::debug::DebugCommand;
 use crate::commands::demo::DemoArgs;
-use crate::commands::doctor;
+use crate::commands::doctor::{self, DoctorArgs};
 use crate::commands::events::EventsArgs;
 use crate::commands::group::GroupCommand;
 use crate::commands::health::HealthArgs;
@@ -153,15 +153,14 @@ pub enum Command {
     /// Create and renew certificates for nodes and clients
     #[command(subcommand)]
     Cert(CertCommand),
-    /// Show settings and their sources; change node and topic settings
+    /// Create the files of a secure cluster; show and change node and topic settings
     #[command(subcommand)]
     Config(ConfigCommand),
     /// Save connection settings for clusters, and switch between them
     #[command(subcommand, after_help = SELECTION_HELP)]
     Context(ContextCommand),
     /// Check configuration, ports, peers, versions, clocks, disks and traffic, and suggest fixes
-    #[command(after_help = help_end(&["doctor", "doctor -o json"]))]
-    Doctor,
+    Doctor(DoctorArgs),
     /// Collect diagnostics from the nodes
     #[command(subcommand)]
     Debug(DebugCommand),
@@ -244,7 +243,7 @@ fn innermost(matches: &ArgMatches) -> &ArgMatches {
 
 /// Whether the command calls no cluster.
 fn is_local(matches: &ArgMatches) -> bool {
-    matches.subcommand_name().is_some_and(|name| LOCAL_COMMANDS.contains(&name))
+    matches.subcommand().is_some_and(|(name, below)| is_local_command(name, below.subcommand_name()))
 }
 
 /// Returns the global flags. A local command has at most an output format, whatever its other flags are called.
@@ -349,7 +348,7 @@ impl Command {
             Self::Config(command) => command.run(call).await,
             Self::Context(command) => command.run(call).await,
             Self::Traffic(args) => args.run(call).await,
-            Self::Doctor => doctor::run(call).await,
+            Self::Doctor(args) => doctor::run(call, args).await,
             Self::Debug(command) => command.run(call).await,
             Self::Assess(args) => args.run(call).await,
             Self::Completions(args) => Ok(args.run()),

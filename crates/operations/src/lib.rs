@@ -8,10 +8,11 @@
 //! | [`Services`] | Connects the services |
 //! | [`status`] | Reports, health and metrics |
 //! | [`placement`], [`reattach`] | Replica and leader moves, and recovery; returns promoted topics to their link |
-//! | [`changes`] | Previews of changes, and their undoing |
+//! | [`changes`], [`benchmark`] | Previews of changes, and their undoing; the speed of the disk and the network |
 //!
 //! Must never: know anything of HTTP.
 
+pub mod benchmark;
 pub mod changes;
 pub mod placement;
 pub mod reattach;

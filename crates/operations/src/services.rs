@@ -6,6 +6,7 @@ use chronik_cluster::loads::Loads;
 use chronik_history::{Recorder, values_of};
 use chronik_kafka::Clients;
 
+use crate::benchmark::Benchmarks;
 use crate::changes::dependants::Dependants;
 use crate::changes::topic_changes::TopicChanges;
 use crate::changes::undo::Undo;
@@ -62,6 +63,8 @@ pub struct Services {
     pub audit: Audit,
     /// Reports on this node and on the whole cluster.
     pub status: Arc<StatusService>,
+    /// Measures the disk and the network.
+    pub benchmarks: Arc<Benchmarks>,
     /// Copies records to the object store, and restores them.
     pub archive: Arc<Archive>,
     /// Copies topics from other clusters.
@@ -168,6 +171,7 @@ impl Services {
                 past: Memory::default(),
                 measurements: Measurements::new(&context, life, kept_in.as_deref()),
             }),
+            benchmarks: Arc::new(Benchmarks::new(context.clone())),
             maintenance: Arc::new(Maintenance::new(
                 context.clone(),
                 history.clone(),

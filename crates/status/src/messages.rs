@@ -165,6 +165,9 @@ pub struct NodeReport {
     /// that is intended.
     #[prost(string, repeated, tag = "20")]
     pub open_ports: Vec<String>,
+    /// Whether it was started with `--dev`.
+    #[prost(bool, tag = "250")]
+    pub is_development: bool,
     /// Whether the node's program was compiled with optimisation; absent up to 2.5.
     #[prost(bool, optional, tag = "152")]
     pub is_optimised: Option<bool>,

@@ -25,6 +25,14 @@ impl Certificate {
         Self(Arc::new(certificate.clone().into_owned()))
     }
 
+    /// Reads this node's own certificate, which is the first in its file.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has no certificate.
+    pub fn read(path: &std::path::Path) -> Result<Self, crate::pem::PemError> {
+        Ok(Self::checked(&crate::pem::certificates(path)?[0]))
+    }
+
     /// Whether the certificate is valid for a host name or IP address, by the rules of RFC 9525.
     pub fn is_for(&self, host: &str) -> bool {
         let (Ok(certificate), Ok(name)) = (ParsedCertificate::try_from(&*self.0), ServerName::try_from(host))

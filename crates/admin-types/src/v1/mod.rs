@@ -14,6 +14,7 @@ mod acl_check;
 mod action;
 mod audit;
 mod backup;
+mod benchmark;
 mod client;
 mod cluster;
 mod connection;
@@ -73,8 +74,9 @@ pub use acl_check::*;
 pub use action::*;
 pub use audit::*;
 pub use backup::*;
+pub use benchmark::*;
 pub use chronik_acl::{Right, Role};
-pub use chronik_config::{ChangedValue, ConfigEntry, ConfigView};
+pub use chronik_config::{ChangedValue, ConfigEntry, ConfigView, ListenerView};
 pub use chronik_log::{FieldOperator, JsonField, RecordBytes, RecordHeader, SearchFilter};
 pub use chronik_partitioner::Partitioning;
 pub use client::*;
@@ -134,6 +136,7 @@ pub use watch::*;
 const ACTIONS_BY_SUBJECT: &[&[AuditAction]] = &[
     acl::ACTIONS,
     backup::ACTIONS,
+    benchmark::ACTIONS,
     cluster::ACTIONS,
     connection::ACTIONS,
     consumer::ACTIONS,

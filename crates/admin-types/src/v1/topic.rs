@@ -161,6 +161,9 @@ pub struct TopicDetail {
 pub struct TopicConfigs {
     /// All topics except the internal ones, by name.
     pub topics: BTreeMap<String, TopicDefinition>,
+    /// Whether this is a development node, which accepts any replication factor and keeps one replica.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_development: bool,
 }
 
 /// What is needed to create a topic again.

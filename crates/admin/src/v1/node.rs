@@ -1,6 +1,8 @@
-//! Draining a node, and replacing one that has lost its disk.
+//! Draining a node, measuring its speed, and replacing one that has lost its disk.
 
-use chronik_admin_types::v1::{DRAIN_NODE, NODE_REPLACEMENT, Object, REPLACE_NODE, UNDRAIN_NODE};
+use chronik_admin_types::v1::{
+    BENCHMARK_NODE, DRAIN_NODE, NODE_REPLACEMENT, Object, REPLACE_NODE, UNDRAIN_NODE,
+};
 
 use crate::parameters::NodeId;
 use crate::route::Route;
@@ -12,6 +14,9 @@ pub(super) fn routes() -> Vec<Route> {
         }),
         Route::change(&UNDRAIN_NODE, async |call, NodeId(node), _| {
             call.audit(Object::Node(node)).record(call.placement.drain(node, false, call.dry_run)).await
+        }),
+        Route::change(&BENCHMARK_NODE, async |call, NodeId(node), _| {
+            call.audit(Object::Node(node)).record(call.benchmarks.run_on(node, call.dry_run)).await
         }),
         Route::change(&REPLACE_NODE, async |call, NodeId(node), request| {
             call.audit(Object::Node(node)).record(call.placement.replacement(node, request.successor)).await

@@ -15,6 +15,7 @@ use chronik_node::data::history::History;
 use chronik_node::data::record_access::RecordAccess;
 use chronik_node::data::records::Records;
 use chronik_node::data::usage::Usage;
+use chronik_operations::benchmark::{Benchmarks, Discard};
 use chronik_operations::changes::topic_changes::TopicChanges;
 use chronik_operations::changes::undo::Undo;
 use chronik_operations::placement::Placement;
@@ -56,6 +57,8 @@ pub(crate) fn serve(node: &Node, handlers: &Handlers) {
     handlers.serve(&node.status, StatusService::report_status);
     handlers.serve(&node.status, StatusService::report_measurements);
     handlers.serve(&node.status, StatusService::store_measurements);
+    handlers.serve(&node.benchmarks, Benchmarks::run_here);
+    handlers.serve(&(), |(), _: Discard| std::future::ready(Ok(())));
     handlers.serve(&node.archive, Archive::fence_here);
     handlers.serve(&node.archive, Archive::report_checksums);
     handlers.serve(&node.archive, Archive::report_archived_offsets);

@@ -1,7 +1,7 @@
 //! Opens a node's listening sockets.
 
 use std::io;
-use std::net::{Ipv4Addr, Ipv6Addr};
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use chronik_config::{ALL_INTERFACES, Formation, NodeConfig};
@@ -81,8 +81,13 @@ pub(super) async fn add_ipv6_if_needed(config: &mut NodeConfig) {
     }
 }
 
-async fn has_only_ipv6(address: &HostPort) -> bool {
+/// Returns `None` if the name cannot be resolved in time.
+pub(super) async fn look_up(address: &HostPort) -> Option<Vec<SocketAddr>> {
     let found =
         tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host((address.host.as_str(), address.port))).await;
-    found.is_ok_and(|found| found.is_ok_and(|mut found| found.all(|address| address.is_ipv6())))
+    Some(found.ok()?.ok()?.collect())
+}
+
+async fn has_only_ipv6(address: &HostPort) -> bool {
+    look_up(address).await.is_some_and(|found| found.iter().all(SocketAddr::is_ipv6))
 }

@@ -90,7 +90,9 @@ impl Member {
             stop: tasks.stop_signal(),
             parts: parts.clone(),
         };
-        serve_peers(config, tls, &service, host, tasks).await?;
+        if !config.is_development() {
+            serve_peers(config, tls, &service, host, tasks).await?;
+        }
         let Entry { identity, members } = match known {
             None => {
                 joining::enter(&storage.data_dir, &node, &config.formation, &announced, admission.contacts())

@@ -11,6 +11,7 @@
 mod admin_key;
 mod background;
 mod catch_up;
+mod check;
 mod clocks;
 mod error;
 mod host;
@@ -65,6 +66,7 @@ use chronik_tls::Tls;
 use chronik_wal::{Threads, Wal};
 use registration::announce_listeners;
 
+pub use check::{Mistake, check_files, check_first_start};
 pub use error::StartError;
 pub use host::Host;
 use listen::{bind, bind_on};

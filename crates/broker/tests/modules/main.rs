@@ -93,7 +93,10 @@ fn the_modules_of_raft_import_only_lower_layers() {
 #[test]
 fn the_modules_of_a_node_import_only_lower_layers() {
     assert_layers("node", &["base", "data", "coordinators"]);
-    assert_layers("operations", &["changes", "reattach", "placement", "status", "services", "timelines"]);
+    assert_layers(
+        "operations",
+        &["benchmark", "changes", "reattach", "placement", "status", "services", "timelines"],
+    );
     assert_layers("broker", &["node", "api", "startup"]);
 }
 

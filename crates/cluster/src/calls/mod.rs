@@ -70,6 +70,10 @@ pub enum Method {
     FetchMeasurements = 160,
     /// Keep a copy of the caller's newest blocks of measurements.
     StoreMeasurements = 161,
+    /// Measure the speed of the node's disk and network.
+    Benchmark = 162,
+    /// Discard the bytes of such a measurement.
+    Discard = 163,
     /// Report the traffic that the node has counted.
     Traffic = 95,
     /// Report the vital signs of the node's clients.
@@ -154,7 +158,12 @@ impl Method {
     fn may_be_relayed(self) -> bool {
         !matches!(
             self,
-            Self::Produce | Self::ReadRecords | Self::ReadSchemas | Self::AppendSchemas | Self::Relay
+            Self::Produce
+                | Self::ReadRecords
+                | Self::ReadSchemas
+                | Self::AppendSchemas
+                | Self::Discard
+                | Self::Relay
         )
     }
 
@@ -191,6 +200,8 @@ impl Method {
             | Self::History
             | Self::FetchMeasurements
             | Self::StoreMeasurements
+            | Self::Benchmark
+            | Self::Discard
             | Self::Traffic
             | Self::Clients
             | Self::Echo

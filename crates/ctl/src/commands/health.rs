@@ -8,9 +8,11 @@ use chronik_common::admin::{AdminClient, StreamEvent, WatchItem};
 use chronik_common::process::streams::{READER_LEFT, reader_left};
 use chronik_util::input::seconds;
 use chronik_util::now_ms;
+use chronik_util::retry::Backoff;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{duration, grouped, seconds_between};
 use clap::Args;
+use tokio::time::Instant;
 
 use crate::support::call::{Call, help_end};
 use crate::support::table::word;
@@ -34,7 +36,7 @@ pub struct HealthArgs {
     #[arg(short, long, alias = "watch")]
     pub follow: bool,
 
-    /// Wait until the cluster is healthy; implies --follow
+    /// Wait until the cluster has formed and is healthy; implies --follow
     #[arg(long)]
     pub wait: bool,
 
@@ -45,18 +47,37 @@ pub struct HealthArgs {
 
 impl HealthArgs {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client()?;
+        let deadline = self.timeout.map(deadline_in);
+        let client = match call.client() {
+            // A node stores the first key once its cluster has formed.
+            Err(CommandError::NoKey(_))
+                if self.wait
+                    && let Some(file) = call.common.pending_key_file(call.session.environment) =>
+            {
+                call.note(&format!("Waiting for the node to store the first API key in {}.", file.display()));
+                tokio::select! {
+                    () = Backoff::POLL.until(|| file.try_exists().unwrap_or(true)) => call.client()?,
+                    () = until(deadline) => return Ok(Report::empty(TIMED_OUT)),
+                    () = call.session.console.interrupted() => return Ok(Report::empty(INTERRUPTED)),
+                }
+            }
+            client => client?,
+        };
         if self.follow || self.wait {
-            return self.watch(&client, call).await;
+            return self.watch(&client, call, deadline).await;
         }
         report(&client.health_report().await?, call)
     }
 
     /// Reports each new state on standard error until it is time to stop. While no node responds, this waits
     /// for one that does.
-    async fn watch(&self, client: &AdminClient, call: &Call<'_>) -> Result<Report, CommandError> {
+    async fn watch(
+        &self,
+        client: &AdminClient,
+        call: &Call<'_>,
+        deadline: Option<Instant>,
+    ) -> Result<Report, CommandError> {
         let console = call.session.console;
-        let deadline = self.timeout.map(deadline_in);
         let mut interrupted = console.interrupted();
         let mut closed = pin!(reader_left());
         let mut stream = client.watch();

@@ -1,6 +1,6 @@
 //! Gives the commands their global flags, and groups the commands and the flags in `--help`.
 
-use chronik_common::admin::command::{CommonArgs, LOCAL_COMMANDS};
+use chronik_common::admin::command::{CommonArgs, is_local_command};
 use clap::builder::{Resettable, StyledStr};
 use clap::{ArgGroup, Args, Command, Id};
 
@@ -27,7 +27,13 @@ pub fn with_subjects(root: Command, subjects: &[(&str, &[&str])]) -> Command {
 
 /// Gives a top-level command the flags of [`CommonArgs`], unless it calls no cluster.
 pub fn with_global_flags(command: Command) -> Command {
-    if LOCAL_COMMANDS.contains(&command.get_name()) { command } else { with_common_args(command) }
+    let name = command.get_name().to_owned();
+    if command.has_subcommands() {
+        return command.mut_subcommands(|inner| {
+            if is_local_command(&name, Some(inner.get_name())) { inner } else { with_common_args(inner) }
+        });
+    }
+    if is_local_command(&name, None) { command } else { with_common_args(command) }
 }
 
 /// Lists the flags under [`GLOBAL_FLAGS`] in each innermost command. One that does not declare them gets them last.

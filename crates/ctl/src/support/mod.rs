@@ -13,6 +13,7 @@ pub(crate) mod contexts;
 pub(crate) mod dependants;
 pub(crate) mod effect;
 pub(crate) mod enforcement;
+pub(crate) mod files;
 pub(crate) mod help;
 pub(crate) mod input;
 pub(crate) mod kafka;

@@ -91,7 +91,8 @@ async fn record_bytes_are_counted_once_by_request_and_outlive_their_connection()
     let topics = running.traffic.take_record_bytes().into_iter().flat_map(|client| client.topics);
     assert_eq!(
         topics.map(|((_, api), bytes)| (api, bytes as usize)).collect::<Vec<_>>(),
-        [RecordApi::Produce, RecordApi::Accepted, RecordApi::Fetch, RecordApi::ShareFetch].map(|api| (api, batch(b"a").len()))
+        [RecordApi::Produce, RecordApi::Accepted, RecordApi::Fetch, RecordApi::ShareFetch]
+            .map(|api| (api, batch(b"a").len()))
     );
     assert_eq!(running.traffic.take_record_bytes(), []);
 }

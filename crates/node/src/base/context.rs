@@ -88,6 +88,11 @@ pub struct Context {
 }
 
 impl Context {
+    /// Whether a topic was deleted so recently that a client's request must not create it again.
+    pub fn blocks_auto_creation(&self, topic: &str) -> bool {
+        !self.config.is_development() && self.metadata.was_deleted_lately(topic)
+    }
+
     /// This node's broker id.
     pub fn id(&self) -> BrokerId {
         self.caller.me()

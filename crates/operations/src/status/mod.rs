@@ -355,6 +355,7 @@ impl StatusService {
             configuration_warnings: warnings.map(str::to_owned).collect(),
             recent_panic: tasks::recent_panic(),
             violated_invariants: tasks::violated_invariants(),
+            is_development: self.context.config.is_development(),
             open_ports: self.context.config.open_ports().iter().map(ToString::to_string).collect(),
             certificate_expires_ms: self.ports.certificate_expires_ms(),
             certificate_problems: self.ports.certificate_problems(system_ms()),

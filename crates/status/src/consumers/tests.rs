@@ -198,7 +198,7 @@ fn a_consumer_that_starts_over_at_one_offset_is_crashing() {
     assert_eq!(restarting.at(40), "Problem consumer_crashing");
     let mut cache = Script { has_no_offsets: true, ..Script::default() };
     for second in [10, 20, 30] {
-        cache.join(second).fetch(second, 0).leave(second + 1, LeaveReason::Unstated).close(second + 1);
+        cache.join(second).fetch(second, 0).leave(second + 6, LeaveReason::Unstated).close(second + 6);
     }
     assert_eq!(cache.at(40), "Observation never_committed");
     cache.closed.iter_mut().for_each(|it| it.memberships[0].partitions[0].1 = 1);

@@ -425,6 +425,13 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
         |n| format!("{n} with ports open to other hosts without TLS or authentication; if intended, set insecure = true"),
         "cert create",
     );
+    let development = snapshot.reports.iter().filter(|(_, known)| known.node.is_development);
+    findings.add(
+        FindingCode::DevelopmentNode,
+        development.map(|(node, _)| Affected::node(*node)).collect(),
+        |_| "this is a development node (--dev): do not use it for data that matters".to_owned(),
+        "config create --help",
+    );
     let drained: Vec<&NodeView> = members().filter(|n| n.drained).collect();
     let next = drained.first().map_or_default(|n| format!("node undrain {}", n.node_id));
     let message = |n: &str| format!("{n} drained: no partition leaders are placed there");

@@ -164,8 +164,10 @@ fn condition(look: Look<'_>, group: &GroupSummary, detail: Option<&GroupInfo>) -
         Progress::Trend(Pace::Unknown) => said("", DIM, "Measuring the lag trend.".into()),
     }];
     if let Some((detail, worst)) = detail.and_then(|detail| Some((detail, worst(detail)?))) {
-        let share = worst.lag.zip(detail.summary.lag).map(|(lag, total)| lag as f64 / total.max(1) as f64 * 100.0);
-        let text = share.map_or_else(|| "the highest known lag".to_owned(), |share| format!("{share:.0}% of total lag"));
+        let share =
+            worst.lag.zip(detail.summary.lag).map(|(lag, total)| lag as f64 / total.max(1) as f64 * 100.0);
+        let text = share
+            .map_or_else(|| "the highest known lag".to_owned(), |share| format!("{share:.0}% of total lag"));
         all.push(said("", DIM, format!("{}: {text}.", title(worst))));
         let reader =
             detail.members_detail.iter().find(|member| Some(&member.member_id) == worst.member_id.as_ref());

@@ -22,7 +22,9 @@ fn clients_are_polled_only_while_they_are_shown() {
     let topic = Question::Topic("orders".into());
     for (key, question) in [("1", None), ("9", Some(Question::Clients)), ("4", Some(topic)), ("9 ", None)] {
         types(&mut state, key);
-        let sent: Vec<_> = (1..=10).flat_map(|second| state.on(Event::Tick(now + second * 1000))).collect();
+        let mut sent: Vec<_> =
+            (1..=10).flat_map(|second| state.on(Event::Tick(now + second * 1000))).collect();
+        sent.retain(|action| !matches!(action, Action::Query(Question::Series(..))));
         assert_eq!(sent, question.map_or_default(|it| vec![Action::Query(it); 2]), "{key}");
         now += 10_000;
     }

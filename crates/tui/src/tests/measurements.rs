@@ -128,12 +128,12 @@ fn the_busiest_partition_is_dark_in_the_map_and_two_keys_away() {
     for view in cluster.partitions.iter_mut().map(std::sync::Arc::make_mut) {
         (view.state, view.max_lag_bytes) = (chronik_admin_types::v1::PartitionState::Healthy, Some(0));
         view.bytes_per_second =
-            Some(if (&*view.topic, view.partition) == ("orders", 4) { 900.0 } else { 10.0 });
+            Some(if (&*view.topic, view.partition) == ("orders", 5) { 900.0 } else { 10.0 });
     }
     state.on(Event::Snapshot(Box::new(cluster)));
     state.on(Event::Resize(80, 24));
     assert_eq!(state.data().model.map.marks.iter().filter(|mark| **mark == Mark::Load(3)).count(), 1);
-    for (keys, name) in [("3b", "orders-4"), ("1b", "orders")] {
+    for (keys, name) in [("3b", "orders-5"), ("1b", "orders")] {
         types(&mut state, keys);
         assert_eq!(state.rows().name(state.data(), state.selected_index().unwrap()), name);
         assert!(screen(&state, 80, 24).to_string().contains(" B/s"));

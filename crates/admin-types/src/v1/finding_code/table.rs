@@ -494,6 +494,10 @@ finding_codes! {
     ///
     /// [Secure them](../setup/security.md#securing-a-cluster) or set `insecure = true`.
     OpenPorts: Info, NodeReports, CodeOnly;
+    /// The node was started with `--dev`, so it keeps one copy of each record, perhaps in a temporary directory.
+    ///
+    /// [Create a cluster](../setup/deployment.md) for data that matters.
+    DevelopmentNode: Info, NodeReports, Whole;
     /// A node is excluded from leadership.
     ///
     /// Run `chronikctl node undrain ID` after maintenance.

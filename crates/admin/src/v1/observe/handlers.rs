@@ -213,7 +213,7 @@ async fn topic_configs(call: Call, (): ()) -> Result<TopicConfigs, ApiError> {
         };
         (topic.name.clone(), definition)
     });
-    Ok(TopicConfigs { topics: topics.collect() })
+    Ok(TopicConfigs { topics: topics.collect(), is_development: call.context.config.is_development() })
 }
 
 async fn topic(call: Call, Name(name): Name) -> Result<TopicDetail, ApiError> {

@@ -1,4 +1,4 @@
-//! Sets up the log of this process. It goes to standard output. If that is the journal of a systemd service, the log is also kept
+//! Sets up the log of this process. It goes to standard output or, in a development node, to standard error. If that is the journal of a systemd service, the log is also kept
 //! in a file, where older recipes look for it.
 //!
 //! Log messages contain text that others have chosen, such as the names of groups. Such text must never end a line, and so forge
@@ -74,6 +74,9 @@ pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
     let (filter, handle) = reload::Layer::new(configured_filter(config));
     let stdout = io::stdout.with_filter(|line| line.target() != SECRET || is_private(io::stdout()));
     let (writer, unwritable) = match service_log() {
+        _ if config.is_development() => {
+            (BoxMakeWriter::new(io::stderr.with_filter(|line| line.target() != SECRET)), Default::default())
+        }
         Some((path, Ok(file))) => {
             let file = Arc::new(file);
             let log = file.clone().with_filter(move |line| line.target() != SECRET || make_private(&file));
@@ -83,8 +86,10 @@ pub fn begin(config: &NodeConfig) -> (LastLines, LogFilter) {
         None => (BoxMakeWriter::new(stdout), Default::default()),
     };
     let log = tracing_subscriber::fmt::layer().with_target(false).with_writer(writer);
+    let is_terminal =
+        if config.is_development() { io::stderr().is_terminal() } else { io::stdout().is_terminal() };
     let log = match config.log_format {
-        LogFormat::Text => log.with_ansi(std::io::stdout().is_terminal()).fmt_fields(Visible).boxed(),
+        LogFormat::Text => log.with_ansi(is_terminal).fmt_fields(Visible).boxed(),
         LogFormat::Json => {
             log.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed()
         }

@@ -1,5 +1,6 @@
 //! `chronik-server`: the broker's command line.
 
+mod development;
 mod logging;
 mod probe;
 mod rejoin;
@@ -11,7 +12,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use chronik_broker::{Host, IS_OPTIMISED, MarkAction, Resources, SnapshotUse, StartError};
+use chronik_broker::{Host, IS_OPTIMISED, MarkAction, Mistake, Resources, SnapshotUse, StartError};
 use chronik_common::admin::command::ClusterCommand;
 use chronik_config::{CLUSTER_CONFIG_FILE, ConfigError, Environment, Flags, NodeConfig, load, settings};
 use chronik_util::blocking;
@@ -21,6 +22,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{error, info, warn};
+
+use crate::development::{Development, Format};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
@@ -51,7 +54,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Start this node. Without any configuration: a standalone node on localhost:9092.
-    Start(StartArgs),
+    Start(StartOptions),
     /// Start a cluster node from /etc/chronik/chronik.toml, or inspect or change a running cluster.
     Cluster {
         #[command(subcommand)]
@@ -77,6 +80,24 @@ enum Command {
         #[arg(long)]
         commit: bool,
     },
+}
+
+#[derive(Args)]
+struct StartOptions {
+    /// Run a node for a laptop or a test: on 127.0.0.1, with the schema registry, and in a temporary directory unless --data-dir names one.
+    #[arg(long, conflicts_with_all = ["config", "node_id", "bind", "advertise", "check"])]
+    dev: bool,
+    /// With --dev: the Kafka port, or 0 for a free one. The other ports are then free ones, instead of 10001 and 8081.
+    #[arg(long, requires = "dev")]
+    port: Option<u16>,
+    /// With --dev: the format in which the node prints its addresses once it is ready.
+    #[arg(short, long, requires = "dev", value_enum, ignore_case = true, value_name = "FORMAT")]
+    output: Option<Format>,
+    /// Check the configuration, the certificates, the host and the data directory, and exit with 2 at a mistake. Nothing is started.
+    #[arg(long)]
+    check: bool,
+    #[command(flatten)]
+    node: StartArgs,
 }
 
 #[derive(Args)]
@@ -158,7 +179,9 @@ fn main() -> ExitCode {
             }
             ExitCode::SUCCESS
         }
-        Command::Start(args) => start(args, None),
+        Command::Start(options) if options.dev => start_development(options),
+        Command::Start(options) if options.check => block_on(Some(NonZeroUsize::MIN), check(options.node)),
+        Command::Start(options) => start(options.node, None),
         Command::Probe(args) => {
             let ready = args.load(None).map_err(Into::into).and_then(|config| probe::check(&config));
             ready.map_or_else(|reason| fail(1, &reason.to_string()), |()| ExitCode::SUCCESS)
@@ -209,22 +232,64 @@ fn start(args: StartArgs, default_config: Option<PathBuf>) -> ExitCode {
         Err(e) => return fail(e.exit_code(), &e.to_string()),
     };
     // Nothing has been written yet, so the previous version still starts after these errors.
+    let errors = start_errors(&config);
+    if errors.is_empty() {
+        block_on(config.threads, serve(config, None))
+    } else {
+        fail(INVALID_CONFIGURATION, &errors.join("\nerror: "))
+    }
+}
+
+fn start_errors(config: &NodeConfig) -> Vec<String> {
     let mut errors: Vec<String> = config.start_errors().iter().map(ToString::to_string).collect();
     if let Some(file) = config.get(&settings::LINK_CREDENTIALS_FILE) {
         errors.extend(
             chronik_link::credentials::check_permissions(file.as_ref()).err().map(|error| error.to_string()),
         );
     }
-    if errors.is_empty() {
-        block_on(config.threads, serve(config))
-    } else {
-        fail(INVALID_CONFIGURATION, &errors.join("\nerror: "))
+    errors.extend(development::reject_directory(&config.data_dir));
+    errors
+}
+
+fn start_development(options: StartOptions) -> ExitCode {
+    match Development::prepare(options.node.data_dir, options.port, options.output.unwrap_or_default()) {
+        Ok((development, config)) => block_on(config.threads, serve(config, Some(&development))),
+        Err(error) => fail(INVALID_CONFIGURATION, &format!("{error:#}")),
     }
+}
+
+async fn check(args: StartArgs) -> ExitCode {
+    let config = match args.load(None) {
+        Ok(config) => config,
+        Err(e) => return fail(e.exit_code(), &e.to_string()),
+    };
+    let mut errors = start_errors(&config);
+    let open_ports = config.open_ports().into_iter().map(|port| format!("open to other hosts: {port}"));
+    let mut warnings: Vec<String> = config.warnings().map(str::to_owned).chain(open_ports).collect();
+    for mistake in chronik_broker::check_files(&config).await {
+        match mistake {
+            Mistake::Error(text) => errors.push(text),
+            Mistake::Warning(text) => warnings.push(text),
+        }
+    }
+    for warning in &warnings {
+        eprintln!("warning: {warning}");
+    }
+    if !errors.is_empty() {
+        return fail(INVALID_CONFIGURATION, &errors.join("\nerror: "));
+    }
+    let NodeConfig { node_id, advertise, data_dir, .. } = &config;
+    println!(
+        "The files of node {node_id} are valid. It serves clients at {}, and keeps its data in {}.",
+        advertise.kafka,
+        data_dir.display()
+    );
+    ExitCode::SUCCESS
 }
 
 /// Waits until the file has content. The port that a container publishes may be known only after it has started.
 async fn wait_for_address(path: &str) -> ExitCode {
-    let _exit = exit_when(termination());
+    let _exit = exit_when(termination(None));
     let is_pending =
         || std::fs::metadata(path).map_or_else(|e| e.kind() == ErrorKind::NotFound, |file| file.len() == 0);
     if is_pending() {
@@ -278,9 +343,11 @@ fn mark(args: MarkArgs, purpose: SnapshotUse, ignores_archive: bool) -> ExitCode
     }
 }
 
-async fn serve(config: NodeConfig) -> ExitCode {
-    let terminated = termination();
-    let exit = exit_when(terminated.clone());
+async fn serve(config: NodeConfig, development: Option<&Development>) -> ExitCode {
+    // A node with a temporary directory must always return, so that the directory is deleted.
+    let is_temporary = development.is_some_and(Development::is_temporary);
+    let terminated = termination(is_temporary.then(SignalKind::hangup));
+    let exit = (!is_temporary).then(|| exit_when(terminated.clone()));
     let (last_lines, log_filter) = logging::begin(&config);
     chronik_util::panics::watch(logging::log_panic);
     chronik_util::invariants::report_to(|violation| error!("please report this bug: {violation}"));
@@ -300,6 +367,15 @@ async fn serve(config: NodeConfig) -> ExitCode {
     if config.get(&settings::MAINTENANCE_NODE) == config.node_id {
         warn!("maintenance_node names this node, so it neither opens its data nor serves");
         return std::future::pending().await;
+    }
+    match chronik_broker::check_first_start(&config).await {
+        // The exit code lets a supervisor try again, because DNS may be out of date.
+        Some(Mistake::Error(text)) => {
+            error!("cannot start: {text}");
+            return ExitCode::FAILURE;
+        }
+        Some(Mistake::Warning(text)) => warn!("{text}"),
+        None => {}
     }
     match rejoin::complete(&config.data_dir, outer_segment_dir(&config).as_deref()) {
         Ok(folders) => {
@@ -321,7 +397,11 @@ async fn serve(config: NodeConfig) -> ExitCode {
         Ok(running) => running,
         Err(e @ StartError::LostWrites(_)) => return restart(&e),
         Err(e) => {
-            error!("cannot start: {e}");
+            let is_port_taken = development.is_some() && matches!(e, StartError::Bind { .. });
+            error!(
+                "cannot start: {e}{}",
+                if is_port_taken { "; with --port 0, the node picks free ports" } else { "" }
+            );
             return if matches!(e, StartError::Retired(_)) {
                 exit_as_removed(&config)
             } else {
@@ -337,6 +417,13 @@ async fn serve(config: NodeConfig) -> ExitCode {
     drop(exit);
     let _log_filter = AbortOnDropHandle::new(tokio::spawn(log_filter.follow(running.config())));
     let _allocator = AbortOnDropHandle::new(tokio::spawn(return_freed_memory()));
+    if let Some(development) = development {
+        let is_ready =
+            Backoff::fixed(Duration::from_millis(1)).until(|| running.node.ports.readiness.get().ok);
+        if terminated.run_until_cancelled(is_ready).await.is_some() {
+            development.announce(&config);
+        }
+    }
     let code = tokio::select! {
         () = terminated.cancelled() => {
             info!("stopping");
@@ -399,11 +486,13 @@ fn exit_as_removed(config: &NodeConfig) -> ExitCode {
     RETIRED.into()
 }
 
-/// Returns a token that SIGTERM or SIGINT cancels. The handlers are installed at once, because the kernel discards
+/// Returns a token that SIGTERM, SIGINT or the further signal cancels. The handlers are installed at once, because the kernel discards
 /// these signals for process 1 of a container while it has none.
-fn termination() -> CancellationToken {
+fn termination(further: Option<SignalKind>) -> CancellationToken {
     let token = CancellationToken::new();
-    for mut signal in [SignalKind::terminate(), SignalKind::interrupt()].into_iter().flat_map(signal) {
+    for mut signal in
+        [SignalKind::terminate(), SignalKind::interrupt()].into_iter().chain(further).flat_map(signal)
+    {
         let token = token.clone();
         tokio::spawn(async move {
             if signal.recv().await.is_some() {

@@ -4,7 +4,9 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use chronik_admin_types::ADMIN_KEY_FILE;
-use chronik_config::{ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, load};
+use chronik_config::{
+    ApiKey, CLUSTER_CONFIG_FILE, Environment, Flags, Formation, NodeConfig, SERVICE_VARIABLES_FILE, load,
+};
 use chronik_login::Login;
 use chronik_util::{CommandLine, text_file};
 use clap::{Args, ValueEnum};
@@ -83,13 +85,25 @@ impl CommonArgs {
     /// If a flag, a variable or the configuration cannot be used, or if there is no API key.
     pub fn client(&self, environment: &Environment) -> Result<AdminClient, CommandError> {
         let (urls, config) = self.target_nodes(environment)?;
+        let mut tls = self.tls(environment);
+        tls.ca_file = tls.ca_file.or_else(|| authority_of(config.as_ref()?));
         let credential = match self.find_token(environment)? {
             Some(token) => token,
             None => Credential::Key(self.find_key(environment, config)?),
         };
-        let client =
-            AdminClient::with_tls(urls, None, &self.tls(environment)).map_err(CommandError::Usage)?;
+        let client = AdminClient::with_tls(urls, None, &tls).map_err(CommandError::Usage)?;
         Ok(client.with_credential(credential))
+    }
+
+    /// Returns the file of the CAs that [`Self::client`] trusts; `None` for those of the system.
+    pub fn trusted_authorities(&self, environment: &Environment) -> Option<PathBuf> {
+        self.tls(environment).ca_file.or_else(|| authority_of(&self.target_nodes(environment).ok()?.1?))
+    }
+
+    /// Returns the file in which the configured node will store the first key, if it has not done so yet.
+    pub fn pending_key_file(&self, environment: &Environment) -> Option<PathBuf> {
+        let path = self.target_nodes(environment).ok()?.1?.data_dir.join(ADMIN_KEY_FILE);
+        path.try_exists().is_ok_and(|exists| !exists).then_some(path)
     }
 
     /// Returns the token of `CHRONIK_ADMIN_TOKEN`, of its `_FILE`, or of a context's login, unless a key is given.
@@ -180,8 +194,8 @@ impl CommonArgs {
         Ok(load(&flags, environment)?)
     }
 
-    /// Returns the API key: from `--api-key-file`, else from `CHRONIK_ADMIN_API_KEY` or its `_FILE`, else from the data directory,
-    /// where only the node's own user can read it. Nodes that `--admin` names may be sent the key of a configuration
+    /// Returns the API key: from `--api-key-file`, else from `CHRONIK_ADMIN_API_KEY` or its `_FILE`, else from the data directory
+    /// or the service's variables, which only the node's own user or root can read. Nodes that `--admin` names may be sent the key of a configuration
     /// that was named too, but never the key of this machine's service.
     fn find_key(
         &self,
@@ -205,10 +219,27 @@ impl CommonArgs {
         let Some(config) = config else {
             return Err(CommandError::NoKey("set CHRONIK_ADMIN_API_KEY or pass --api-key-file".into()));
         };
-        read_key(&config.data_dir.join(ADMIN_KEY_FILE)).map_err(|why| {
+        let named = Flags { config: self.config.clone(), ..Flags::default() }.config_file(environment);
+        let is_of_service = named.is_none_or(|path| path == Path::new(CLUSTER_CONFIG_FILE));
+        let stored = read_key(&config.data_dir.join(ADMIN_KEY_FILE));
+        stored.or_else(|why| is_of_service.then(key_of_service).flatten().ok_or(why)).map_err(|why| {
             CommandError::NoKey(format!("set CHRONIK_ADMIN_API_KEY or pass --api-key-file ({why})"))
         })
     }
+}
+
+/// Returns the first key from the variables of this machine's service.
+fn key_of_service() -> Option<ApiKey> {
+    let text = text_file::read(SERVICE_VARIABLES_FILE).ok()?;
+    let value = text.lines().rev().find_map(|line| line.trim().strip_prefix("CHRONIK_ADMIN_API_KEY="))?;
+    value.trim_matches(['"', '\'']).parse().ok()
+}
+
+/// Returns the CA of a node's admin API, if its certificate is in a directory that `cert create` has written.
+fn authority_of(config: &NodeConfig) -> Option<PathBuf> {
+    let certificate = &config.admin_tls.as_ref()?.cert_file;
+    let [authority, of_nodes] = ["ca.pem", "nodes-ca.pem"].map(|name| certificate.with_file_name(name));
+    (certificate.ends_with("server.pem") && authority.exists() && of_nodes.exists()).then_some(authority)
 }
 
 /// Rejects a configuration file that has only comments and white space, such as one whose download has failed.

@@ -45,7 +45,7 @@ pub use present::present;
 pub use rebalance::RebalanceArgs;
 pub use remove_node::RemoveNodeArgs;
 pub use status::StatusArgs;
-pub use suggestions::{LOCAL_COMMANDS, Suggestions};
+pub use suggestions::{Suggestions, is_local_command};
 
 macro_rules! exit_codes {
     () => {

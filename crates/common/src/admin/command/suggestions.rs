@@ -11,8 +11,13 @@ use clap::{ArgAction, Command};
 
 use super::CHRONIKCTL;
 
-/// The commands that call no cluster.
-pub const LOCAL_COMMANDS: [&str; 6] = ["assess", "cert", "completions", "context", "demo", "version"];
+/// Whether a command calls no cluster, and so has no global flags.
+pub fn is_local_command(name: &str, subcommand: Option<&str>) -> bool {
+    matches!(
+        (name, subcommand),
+        ("assess" | "cert" | "completions" | "context" | "demo" | "version", _) | ("config", Some("create"))
+    )
+}
 
 /// The words that introduce a command for another person, who cannot use this user's key or context.
 const FOR_ADMINISTRATOR: &str = "an administrator can";
@@ -81,7 +86,8 @@ impl Suggestions {
         }
         let (words, length) = clause(&text[names_end..]);
         let end = names_end + length;
-        let is_local = next_name(text, 0).is_none_or(|(name, _)| LOCAL_COMMANDS.contains(&name));
+        let is_local = next_name(text, 0)
+            .is_none_or(|(name, end)| is_local_command(name, next_name(text, end).map(|(inner, _)| inner)));
         let place = match command {
             _ if is_local || words.contains(&"--help") => None,
             None => Some(end),

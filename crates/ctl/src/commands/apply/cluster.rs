@@ -10,7 +10,7 @@ use chronik_admin_types::Problem;
 use chronik_admin_types::v1::{
     Acls, CHECK_ACLS, CHECK_SCHEMAS, CheckSchemasRequest, DESCRIBE_TOPIC, Dependant, DependantKind,
     DependantsRequest, GROUP_CONFIGS, LIST_QUOTAS, LIST_USERS, SchemaProposal, SchemaVerdict, SchemaVersion,
-    TOPIC_CONFIGS, TopicDefinition, UserDeletion,
+    TOPIC_CONFIGS, TopicConfigs, TopicDefinition, UserDeletion,
 };
 use chronik_common::admin::command::CommandError;
 use chronik_common::admin::{AdminClient, AdminError};
@@ -179,12 +179,13 @@ pub(super) async fn hidden_groups(
 }
 
 async fn topics(client: &AdminClient) -> Result<BTreeMap<String, Topic>, AdminError> {
+    let TopicConfigs { topics: all, is_development } = client.fetch(&TOPIC_CONFIGS, [], &[]).await?;
     let topic = |TopicDefinition { partitions, replication_factor, config }| Topic {
         partitions: partitions.try_into().ok(),
-        replication_factor: replication_factor.try_into().ok(),
+        // An export must not carry a development node's single replica to production.
+        replication_factor: replication_factor.try_into().ok().filter(|_| !is_development),
         config,
     };
-    let all = client.fetch(&TOPIC_CONFIGS, [], &[]).await?.topics;
     Ok(all.into_iter().map(|(name, definition)| (name, topic(definition))).collect())
 }
 

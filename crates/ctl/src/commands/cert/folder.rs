@@ -7,18 +7,16 @@
 //! Must never: overwrite a private key unless new keys were requested; sign an old key with the next CA; let others read
 //! a key.
 
-use std::fs::Permissions;
-use std::io::{self, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use chronik_common::admin::command::CommandError;
-use chronik_common::process::signals;
 use chronik_tls::authority::{Authority, AuthorityError, Holder, Side, new_key};
 use chronik_tls::{hosts, pem};
 use rustls::pki_types::ServerName;
 
 use super::nodes::Node;
+use crate::support::files::{Put, put, unusable};
 
 /// A CA: the name of its files, its own name, and what it signs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -374,43 +372,4 @@ fn read(path: &Path) -> Result<String, CommandError> {
 fn hosts_in(certificate: &Path) -> Result<Vec<String>, CommandError> {
     let own = pem::certificates(certificate).map_err(|error| CommandError::Usage(error.to_string()))?;
     Ok(own.first().map_or_default(hosts))
-}
-
-/// How a file is written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Put {
-    /// Replaces the file if it exists.
-    Replace,
-    /// Never replaces a file.
-    Once,
-    /// Never replaces a file, and lets nobody but its owner read it.
-    Secret,
-    /// Replaces the file if it exists, and lets only its owner read it.
-    ReplaceSecret,
-}
-
-/// Writes a file. A concurrent reader finds the whole text or nothing of it.
-fn put(path: &Path, text: &str, how: Put) -> Result<(), CommandError> {
-    // The files of one command belong together.
-    signals::defer();
-    let folder = path.parent().unwrap_or(Path::new("."));
-    let mode = if matches!(how, Put::Secret | Put::ReplaceSecret) { 0o600 } else { 0o644 };
-    let write = || {
-        std::fs::create_dir_all(folder)?;
-        let mut file =
-            tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder)?;
-        file.write_all(text.as_bytes())?;
-        file.as_file().sync_all()?;
-        if matches!(how, Put::Replace | Put::ReplaceSecret) {
-            file.persist(path)?
-        } else {
-            file.persist_noclobber(path)?
-        };
-        Ok::<(), io::Error>(())
-    };
-    write().map_err(|error| unusable(path, &error))
-}
-
-pub(super) fn unusable(path: &Path, error: &dyn std::fmt::Display) -> CommandError {
-    CommandError::Usage(format!("{}: {error}", path.display()))
 }

@@ -17,9 +17,10 @@ use folder::{Entry, Folder, Keys, Made};
 use nodes::Node;
 
 use crate::support::call::{Call, help_end};
+use crate::support::files::unusable;
 
 /// The folder in which a node looks for its files, unless the reader of the guide decides otherwise.
-const ON_A_HOST: &str = "/etc/chronik/tls";
+pub(crate) const ON_A_HOST: &str = "/etc/chronik/tls";
 /// The host name of a node that is the whole cluster.
 const THIS_MACHINE: &str = "localhost";
 
@@ -114,15 +115,7 @@ impl CertCommand {
 impl CreateArgs {
     fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let mut nodes = self.nodes(call)?;
-        for node in &mut nodes {
-            for alias in &self.alias {
-                node.clients_reach_it_by(alias);
-            }
-        }
-        let mut entries = Vec::new();
-        for node in &nodes {
-            entries.extend(Entry::of_node(node)?);
-        }
+        let mut entries = entries_of(&mut nodes, &self.alias)?;
         for name in &self.client {
             entries.push(Entry::of_client(name)?);
         }
@@ -146,6 +139,30 @@ impl CreateArgs {
         let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
         Ok(nodes::of(&load(&flags, call.session.environment)?))
     }
+}
+
+/// Adds the aliases to the nodes, and returns their certificates.
+fn entries_of(nodes: &mut [Node], aliases: &[String]) -> Result<Vec<Entry>, CommandError> {
+    let mut entries = Vec::new();
+    for node in nodes {
+        for alias in aliases {
+            node.clients_reach_it_by(alias);
+        }
+        entries.extend(Entry::of_node(node)?);
+    }
+    Ok(entries)
+}
+
+/// Creates the missing CAs and certificates of these hosts, each in the directory of its name.
+pub(crate) fn create_for_hosts(
+    dir: PathBuf,
+    hosts: &[String],
+    aliases: &[String],
+    days: u32,
+) -> Result<(), CommandError> {
+    let (folder, mut nodes) = (Folder(dir), nodes::on(hosts));
+    folder.create(entries_of(&mut nodes, aliases)?, days)?;
+    folder.complete(&nodes)
 }
 
 impl RenewArgs {
@@ -206,7 +223,7 @@ fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError
     let is_here = matches!(nodes, [node] if node.name == THIS_MACHINE);
     let place = if is_here {
         let place = folder.0.join(THIS_MACHINE);
-        std::path::absolute(&place).map_err(|error| folder::unusable(&place, &error))?
+        std::path::absolute(&place).map_err(|error| unusable(&place, &error))?
     } else {
         out += "\nCopy each host's directory to that host, readable only by the node's user:\n";
         for node in nodes {
@@ -220,7 +237,7 @@ fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError
 
 /// Returns the settings for TLS on all ports of a node whose files are in `place`, and for authentication of
 /// Kafka clients.
-fn settings(place: &Path) -> String {
+pub(crate) fn settings(place: &Path) -> String {
     let file = |name: &str| toml::Value::from(place.join(name).display().to_string());
     let (server, server_key) = (file("server.pem"), file("server.key"));
     let (node, node_key, nodes_ca) = (file("node.pem"), file("node.key"), file("nodes-ca.pem"));

@@ -43,7 +43,7 @@ pub(crate) fn check(context: &Context, image: &MetadataImage, name: &str) -> Res
         Some(_) => unusable("does not accept dead letters", run("chronikctl topic alter")),
         // Creating a topic that was just deleted would prevent its undeletion.
         None if context.config.get(&settings::AUTO_CREATE_DEAD_LETTER_TOPICS)
-            && !context.metadata.was_deleted_lately(name) =>
+            && !context.blocks_auto_creation(name) =>
         {
             Ok(())
         }

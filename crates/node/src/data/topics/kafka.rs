@@ -133,7 +133,7 @@ impl Topics {
             |image: &MetadataImage| usual * names.iter().filter(|name| image.topic(name).is_none()).count();
         let within_limit = &self.check_capacity(adds).await;
         let create = |name: String| async move {
-            if self.context.metadata.was_deleted_lately(&name) {
+            if self.context.blocks_auto_creation(&name) {
                 self.log_rejected_creation(by, &name);
                 return Err(ResponseError::UnknownTopicOrPartition);
             }

@@ -62,6 +62,14 @@ pub struct NewTopic {
 }
 
 impl NewTopic {
+    /// Replaces the replicas of a production topic by one on this node.
+    fn place_on(&mut self, node: BrokerId) {
+        self.replication_factor = self.replication_factor.map(|factor| factor.min(1));
+        for (_, brokers) in &mut self.assignments {
+            *brokers = vec![node];
+        }
+    }
+
     fn assignment(&self, usual_partitions: i32, usual_factor: i16) -> Result<Assignment, MetadataError> {
         if self.assignments.is_empty() {
             return Ok(Assignment::Automatic {
@@ -175,6 +183,9 @@ impl Topics {
         let node = self.context.live_config.get();
         let usual =
             usual_partitions(&new.name, node.get(&settings::NUM_PARTITIONS), node.offsets_topic_partitions);
+        if node.is_development() {
+            new.place_on(node.node_id);
+        }
         check_creation(&new, usual)?;
         self.check_remote_storage(new.config.get(REMOTE_STORAGE_ENABLE))?;
         if let Some(followed) = self.context.metadata.image().following().filter(|_| !is_internal(&new.name))
@@ -353,9 +364,9 @@ impl Topics {
         Ok(topic)
     }
 
-    /// Rejects tiered storage if there is no object store, as Kafka does.
+    /// Rejects tiered storage if there is no object store, as Kafka does. A development node keeps all records instead.
     fn check_remote_storage(&self, wanted: Option<&String>) -> Result<(), MetadataError> {
-        match wanted {
+        match wanted.filter(|_| !self.context.config.is_development()) {
             Some(value) if value == "true" && self.context.config.object_store.is_none() => {
                 let remedy =
                     "no object store is configured: set OBJECT_STORE_BACKEND and S3_BUCKET on all nodes";

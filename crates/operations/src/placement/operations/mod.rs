@@ -44,6 +44,10 @@ impl Placement {
         &self,
         request: AddNodeRequest,
     ) -> Result<(Command, Option<String>), ServiceError> {
+        if self.context.config.is_development() {
+            let hint = "create a cluster with chronikctl config create, or start a node without --dev";
+            return Err(invalid(InvalidRequest, "no node can join a development node", hint));
+        }
         if !NODE_IDS.contains(&i64::from(request.node_id)) {
             let detail = format!("{} is not a valid node id", request.node_id);
             let hint = "use an unused id from 1 to 255";

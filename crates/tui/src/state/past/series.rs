@@ -220,13 +220,13 @@ mod tests {
     }
 
     #[test]
-    fn a_peak_is_kept_for_a_day_in_bounded_memory() {
+    fn a_peak_is_kept_for_a_week_in_bounded_memory() {
         let mut series = Series::default();
-        for at in (0..2 * DAY_MS).step_by(10_000) {
+        for at in (0..WEEK_MS + DAY_MS).step_by(10_000) {
             series.push(at, if at == 30 * HOUR_MS + 50_000 { 50.0 } else { 1.0 });
         }
         assert_eq!([23, 29, 30].map(|hour| series.at(hour * HOUR_MS)), [None, Some(1.0), Some(50.0)]);
         assert_eq!(series.window((DAY_MS, 2 * DAY_MS), 4), [1.0, 50.0, 1.0, 1.0].map(Some));
-        assert!(series.day.len() <= 288);
+        assert!(series.day.len() <= 7 * 288 + 1);
     }
 }

@@ -1,5 +1,7 @@
 //! `user`: manages the users who may log in at the Kafka listeners.
 
+mod client_config;
+
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -17,6 +19,7 @@ use chronik_util::screen::{visible, width};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
+use self::client_config::{ClientConfig, ClientConfigArgs};
 use crate::support::call::{Call, help_end};
 use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::dependants;
@@ -74,7 +77,7 @@ pub struct DescribeArgs {
 
 /// The arguments of `user create`.
 #[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["user create orders-service"]))]
+#[command(after_help = help_end(&["user create orders-service", "user create orders-service --client-config java > client.properties"]))]
 pub struct CreateArgs {
     /// The user and the password source.
     #[command(flatten)]
@@ -94,6 +97,10 @@ pub struct GivenArgs {
     /// Read the password from this file, without the trailing newline, instead of generating one
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
+
+    /// The settings to print.
+    #[command(flatten)]
+    pub client_config: ClientConfigArgs,
 }
 
 /// The arguments of `user password`.
@@ -204,6 +211,8 @@ impl CreateArgs {
         let effect = format!("create user {}", self.given.name);
         call.pass(&self.change, &effect, Risk::Harmless)?;
         let password = self.given.password()?;
+        let config =
+            self.given.client_config.fetch(call, &client, &self.given.name, password.as_deref()).await?;
         let request = CreateUserRequest {
             name: self.given.name,
             password,
@@ -220,7 +229,7 @@ impl CreateArgs {
         warn_of_spaces(call, request.password.as_deref());
         warn_of_keys(call, &client, &new.name).await;
         warn_of_denials(call, &client, &new.name).await;
-        shown(call, &new, "is created")
+        shown(call, &new, "is created", config.as_ref(), request.password.as_deref())
     }
 }
 
@@ -235,6 +244,8 @@ impl PasswordArgs {
                 .await;
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         let password = self.given.password()?;
+        let config =
+            self.given.client_config.fetch(call, &client, &self.given.name, password.as_deref()).await?;
         let keep_old_ms = self.keep_old.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let request = SetPasswordRequest {
             password,
@@ -257,7 +268,7 @@ impl PasswordArgs {
             let describe = CommandLine::new("user describe").operand(&new.name).to_string();
             call.note(&call.next("To see who still uses the old password", &describe));
         }
-        shown(call, &new, "has a new password")
+        shown(call, &new, "has a new password", config.as_ref(), request.password.as_deref())
     }
 }
 
@@ -295,9 +306,36 @@ impl GivenArgs {
     }
 }
 
-fn shown(call: &Call<'_>, new: &NewPassword, done: &str) -> Result<Report, CommandError> {
-    let table = |_| render_password(new, done);
-    call.report("NewPassword", new, table, || new.password.clone().into_iter().collect())
+/// A new password, and the settings that contain it.
+#[derive(Serialize)]
+struct Credentials<'a> {
+    #[serde(flatten)]
+    new: &'a NewPassword,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_config: Option<&'a str>,
+}
+
+/// With settings, these are the whole standard output, so that it can be redirected to a file.
+fn shown(
+    call: &Call<'_>,
+    new: &NewPassword,
+    done: &str,
+    config: Option<&ClientConfig>,
+    given_password: Option<&str>,
+) -> Result<Report, CommandError> {
+    let settings = config
+        .zip(new.password.as_deref().or(given_password))
+        .map(|(it, password)| it.render(&new.name, password));
+    if settings.is_some() && call.common.output.is_for_people() {
+        let summary = render_password(&NewPassword { password: None, ..new.clone() }, done);
+        call.note(&format!(
+            "{} Its settings contain the password, so keep them in a private file.",
+            summary.trim_end()
+        ));
+    }
+    let table = |_| settings.clone().unwrap_or_else(|| render_password(new, done));
+    let credentials = Credentials { new, client_config: settings.as_deref() };
+    call.report("NewPassword", &credentials, table, || new.password.clone().into_iter().collect())
 }
 
 /// The result of a deletion.

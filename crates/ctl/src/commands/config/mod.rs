@@ -1,4 +1,9 @@
-//! `config`: shows the configuration of nodes and of `chronikctl`, and changes settings of nodes and topics.
+//! `config`: creates the files of a cluster, shows the configuration of nodes and of `chronikctl`, and changes settings
+//! of nodes and topics.
+
+mod archive;
+mod create;
+mod layout;
 
 use std::collections::BTreeMap;
 
@@ -7,6 +12,7 @@ use chronik_common::admin::command::{CommandError, Report, node_id};
 use clap::{Args, Subcommand};
 use serde::Serialize;
 
+use self::create::CreateArgs;
 use crate::commands::node::settings;
 use crate::commands::topic::{alter, setting};
 use crate::support::call::{Call, help_end};
@@ -18,6 +24,11 @@ use crate::support::table::{Column, known, prose, render, text};
 /// The subcommands for configuration.
 #[derive(Debug, Clone, Subcommand)]
 pub enum ConfigCommand {
+    /// Write the files of a secure cluster for each host, and a context for it
+    #[command(
+        long_about = "Write the files of a secure cluster for each host, and a context for it.\n\nThe cluster has TLS on all ports, SCRAM, ACLs and the schema registry. Each host gets one archive with its configuration, its certificates and the first API key. The keys of the CAs stay on this machine. The command contacts nothing.\n\nRepeat it with another --node to add a host. No key is replaced."
+    )]
+    Create(CreateArgs),
     /// Show the configuration of a node, or of chronikctl itself if no node is given
     View(ViewArgs),
     /// List the node settings and topic defaults that are set at run time, and those that can be
@@ -103,6 +114,7 @@ pub struct SetArgs {
 impl ConfigCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
+            Self::Create(args) => args.run(call),
             Self::View(args) => args.run(call).await,
             Self::List => settings::list(call).await,
             Self::Set(args) => {

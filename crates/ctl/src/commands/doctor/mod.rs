@@ -3,24 +3,28 @@
 //!
 //! The verdicts are pure functions of what was found. Nothing is changed.
 
+mod benchmark;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    Finding, FindingCode, HealthReport, LIST_NODES, NodeInfo, NodeView, RACK_TRAFFIC, RackTraffic, Severity,
+    Finding, FindingCode, HealthReport, LIST_NODES, NodeBenchmark, NodeInfo, NodeView, RACK_TRAFFIC,
+    RackTraffic, Severity,
 };
 use chronik_common::admin::AdminClient;
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_util::now_ms;
 use chronik_util::screen::hanging;
 use chronik_util::units::bytes;
+use clap::Args;
 use futures::future::join_all;
 use serde::Serialize;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::commands::traffic::{NAME_RACKS, describe, total};
-use crate::support::call::Call;
+use crate::support::call::{Call, help_end};
 use crate::support::table::ids;
 
 /// The exit code when something fails.
@@ -68,9 +72,25 @@ struct Check {
 
 /// The results of all checks.
 #[derive(Debug, Serialize)]
-struct Checks {
+struct Results {
     worst: Outcome,
     checks: Vec<Check>,
+    /// The figures of `--benchmark`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    benchmarks: Vec<NodeBenchmark>,
+}
+
+/// The arguments of `doctor`.
+#[derive(Debug, Clone, Args)]
+#[command(after_help = help_end(&["doctor", "doctor -o json", "doctor --benchmark"]))]
+pub struct DoctorArgs {
+    /// Also measure the flush latency, disk throughput and network of each node in turn, for up to 15 s and with up to 256 MiB of its disk
+    #[arg(long)]
+    benchmark: bool,
+
+    /// Run the benchmark without confirmation, although the cluster has clients
+    #[arg(short, long, requires = "benchmark")]
+    yes: bool,
 }
 
 fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &str) -> Check {
@@ -78,10 +98,14 @@ fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy
     Check { check, outcome, found: found.into(), remedy: remedy.into() }
 }
 
-pub(crate) async fn run(call: &Call<'_>) -> Result<Report, CommandError> {
-    let checks = examine(call).await;
+pub(crate) async fn run(call: &Call<'_>, args: DoctorArgs) -> Result<Report, CommandError> {
+    let (mut checks, mut benchmarks) = (examine(call).await, Vec::new());
+    if args.benchmark && checks.iter().any(|it| it.check == "admin API" && it.outcome == Outcome::Ok) {
+        benchmarks = benchmark::run(call, args.yes).await?;
+        checks.extend(benchmark::checks(&benchmarks));
+    }
     let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
-    let checks = Checks { worst, checks };
+    let checks = Results { worst, checks, benchmarks };
     let names = || checks.checks.iter().map(|check| check.check.to_owned()).collect();
     let report = call.report("Doctor", &checks, |width| render(&checks.checks, width), names)?;
     Ok(report.with_exit_code(if worst == Outcome::Fail { FAILED } else { 0 }))
@@ -229,10 +253,21 @@ fn judged(nodes: &[NodeView], report: &HealthReport, now_ms: i64) -> Vec<Check> 
     let checks = [clocks(nodes, report), disks(nodes, report), certificates(nodes, report, now_ms)];
     checks
         .into_iter()
+        .chain(development(report))
         .chain(dead_letters(report))
         .chain(fault_tolerance(report))
         .chain([health(report)])
         .collect()
+}
+
+fn development(report: &HealthReport) -> Option<Check> {
+    let finding = report.findings.iter().find(|finding| finding.code == FindingCode::DevelopmentNode)?;
+    Some(check(
+        "development",
+        Outcome::Warn,
+        &finding.message,
+        "for production, see \"chronikctl config create --help\"",
+    ))
 }
 
 /// Warns of each failure that the cluster would not survive.

@@ -1,0 +1,123 @@
+//! Checks a node's files without starting it, for `chronik-server start --check`.
+//!
+//! Must never: create or lock a file, or open a port. The node may be running.
+
+use std::net::UdpSocket;
+use std::path::Path;
+use std::sync::Arc;
+
+use chronik_cluster::identity::DataDir;
+use chronik_config::{Formation, NodeConfig, TlsFiles};
+use chronik_util::{HostPort, is_local_host, now_ms};
+use chronik_wal::disk::LocalDisk;
+use futures::future::join_all;
+use rustix::fs::{Access, access};
+
+use super::listen::look_up;
+use super::port_tls::PortTls;
+
+/// A mistake in a node's files.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Mistake {
+    /// The node cannot work.
+    Error(String),
+    /// It can work only in some networks.
+    Warning(String),
+}
+
+/// Checks the host, the certificates and the directories of a configuration.
+pub async fn check_files(config: &NodeConfig) -> Vec<Mistake> {
+    let host = check_host(config).await;
+    let mut mistakes = Vec::from_iter(host);
+    match PortTls::open(config) {
+        Ok(tls) => mistakes.extend(check_certificates(config, &tls)),
+        Err(error) => mistakes.push(Mistake::Error(error.to_string())),
+    }
+    let mut errors =
+        Vec::from_iter(data_dir(config).identity(config.node_id).err().map(|error| error.to_string()));
+    errors.extend([&config.data_dir, &config.wal_dir].into_iter().find_map(|dir| check_directory(dir)));
+    mistakes.extend(errors.into_iter().map(Mistake::Error));
+    mistakes
+}
+
+/// Checks that the configuration is for this machine, unless its node has run here before.
+pub async fn check_first_start(config: &NodeConfig) -> Option<Mistake> {
+    if data_dir(config).identity(config.node_id).is_ok_and(|identity| identity.is_some()) {
+        return None;
+    }
+    check_host(config).await
+}
+
+fn data_dir(config: &NodeConfig) -> DataDir {
+    DataDir::new(Arc::new(LocalDisk), &config.data_dir)
+}
+
+/// Behind NAT, a node's address is not that of its machine. The mistake is certain only if a peer's address is.
+async fn check_host(config: &NodeConfig) -> Option<Mistake> {
+    let Formation::Peers(peers) = &config.formation else { return None };
+    let (id, own) = (config.node_id, &config.advertise.raft);
+    if config.discovery().is_some() || is_local_host(&own.host) || is_this_machine(own).await {
+        return None;
+    }
+    let others: Vec<_> =
+        peers.iter().filter(|peer| peer.id != id && !is_local_host(&peer.raft.host)).collect();
+    let are_here = join_all(others.iter().map(|peer| is_this_machine(&peer.raft))).await;
+    Some(match others.iter().zip(are_here).find(|(_, is_here)| *is_here) {
+        Some((peer, _)) => Mistake::Error(format!(
+            "these are the files of node {id} on {}, but this machine is {host}, the host of node {}; install the files for {host}",
+            own.host,
+            peer.id,
+            host = peer.raft.host
+        )),
+        None => Mistake::Warning(format!(
+            "these are the files of node {id} on {}, which does not resolve to an address of this machine; unless NAT or a proxy leads from there to here, correct the name's address, or install this host's own files",
+            own.host
+        )),
+    })
+}
+
+async fn is_this_machine(address: &HostPort) -> bool {
+    look_up(address).await.into_iter().flatten().any(|found| UdpSocket::bind((found.ip(), 0)).is_ok())
+}
+
+/// [`PortTls::open`] has checked the certificate for other nodes.
+fn check_certificates(config: &NodeConfig, tls: &PortTls) -> Vec<Mistake> {
+    let other_host = |files: Option<&TlsFiles>, port: &str, advertised: &HostPort| {
+        let path = &files?.cert_file;
+        let certificate =
+            chronik_tls::Certificate::read(path).ok().filter(|it| !it.is_for(&advertised.host))?;
+        Some(format!(
+            "{} is for {}, but {port} is advertised as {}, so its clients reject it; install this host's own certificate",
+            path.display(),
+            certificate.names().join(", "),
+            advertised.host
+        ))
+    };
+    let of_listeners = tls.listeners.iter().filter_map(|(it, _)| {
+        other_host(it.tls.as_ref(), &format!("the listener {}", it.name), &it.advertise)
+    });
+    let mut mistakes: Vec<_> = of_listeners.map(Mistake::Error).collect();
+    // Operators may reach the admin API through a load balancer.
+    mistakes.extend(
+        other_host(config.admin_tls.as_ref(), "the admin API", &config.advertise.admin).map(Mistake::Warning),
+    );
+    if tls.shown().iter().any(|it| it.expires_ms() < now_ms()) {
+        mistakes
+            .push(Mistake::Error("a certificate for clients has expired; run chronikctl cert renew".into()));
+    }
+    mistakes
+}
+
+/// The node creates a missing directory in the nearest one that exists.
+fn check_directory(dir: &Path) -> Option<String> {
+    let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
+    let cause = if existing.is_dir() {
+        access(existing, Access::WRITE_OK | Access::EXEC_OK).err()?.to_string()
+    } else {
+        "it is no directory".to_owned()
+    };
+    Some(format!(
+        "cannot write to {}: {cause}; run the check as the node's user, or correct the directory",
+        existing.display()
+    ))
+}
