@@ -100,7 +100,8 @@ debian_package() {
 # The packages that provide the binaries' shared libraries, in Debian's notation.
 libraries() {
     printf 'Source: chronik\n\nPackage: chronik\nArchitecture: any\n' >"$work/debian/control"
-    (cd "$work" && dpkg-shlibdeps -O debian/chronik/usr/bin/*) | sed 's/^shlibs:Depends=//'
+    # A compiler that was not installed from a package may have put its own libgcc first in the search path.
+    (cd "$work" && dpkg-shlibdeps -O -l"/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH)" debian/chronik/usr/bin/*) | sed 's/^shlibs:Depends=//'
 }
 
 tar_file() {

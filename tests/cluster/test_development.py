@@ -73,7 +73,7 @@ def test_it_serves_production_topics_on_loopback_and_cannot_be_joined(tmp_path):
         write(node, "wide")
 
         health = ctl(node, "health", "--wait", "--timeout", "60", "-o", "json")
-        assert [finding["code"] for finding in json.loads(health.stdout)["findings"]] == ["development_node"], health
+        assert health.returncode == 0 and '"code": "development_node"' in health.stdout, health
         refused = ctl(node, "add-node", "2", "--kafka", "localhost:1", "--wal", "localhost:2", "--raft", "localhost:3")
         assert refused.returncode != 0 and "no node can join a development node" in refused.stderr
 

@@ -137,6 +137,18 @@ def test_traffic_sums_topics_by_prefix_and_reports_a_period_without_measurements
 
         assert written("--by", "prefix") == {"shop.": 500_000, "ads-": 100_000}
         assert written("--prefix", "shop.c") == {"shop.c": 200_000, "(other)": 400_000}
-        assert "shop.orders" in node.ctl("traffic").stdout
+        assert node.ctl("topic", "delete", "shop.orders", "--yes").returncode == 0
+        assert written("--topic", "shop.orders") == {"shop.orders": 300_000}
+        assert node.ctl("traffic", "--since", "2100-01-01T00:00:00Z").returncode != 0
         yesterday = node.ctl("traffic", "--since", "25h", "--until", "24h")
         assert yesterday.returncode == 10 and "unknown" in yesterday.stdout and "0 B" not in yesterday.stdout, yesterday
+
+
+def test_records_through_the_admin_api_count_as_their_batches(topic):
+    with clusters.Cluster(1) as cluster:
+        (node,) = cluster.nodes
+        node.post("/admin/v1/topics", topic=topic, partitions=1)
+        node.post(f"/admin/v1/topics/{topic}/records/write", partition=0, records=[{"value": str(it)} for it in range(500)])
+        assert len(node.ctl("topic", "consume", topic).stdout.splitlines()) == 500
+        row = usage(node, "by=topic")[topic]
+        assert [row["bytes_in"], row["bytes_out"]] == pytest.approx([row["stored_bytes"]] * 2, rel=0.02)

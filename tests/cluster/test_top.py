@@ -163,7 +163,7 @@ def test_a_stuck_group_is_cured_with_keystrokes_alone(unhurried_cluster, topic):
         terminal = stack.enter_context(top(unhurried_cluster, "--rw", columns=80, lines=24))
         terminal.wait("ARMED")
         terminal.press("5")
-        terminal.wait("billing")
+        terminal.wait("billing", "100% of")
         terminal.press("X")
         terminal.wait("> Cancel <", "chronikctl group skip billing", f"{topic}-0"[-10:])
         assert processed == [b"first"]

@@ -187,6 +187,11 @@ impl Consumption {
         membership.departure.is_some_and(|it| it.reason == LeaveReason::Unstated && it.may_be_overdue)
     }
 
+    /// Whether the group's last response on this connection has confirmed the membership.
+    pub fn is_member(&mut self, group: &str) -> bool {
+        self.membership(prefix(group, MAX_TEXT)).is_some_and(|it| it.is_member)
+    }
+
     /// Records the end of a membership.
     pub fn note_departure(&mut self, group: &str, reason: LeaveReason, now_ms: i64) {
         if let Some(membership) = self.membership(prefix(group, MAX_TEXT)).filter(|it| it.is_member) {

@@ -342,6 +342,9 @@ pub struct WrittenRecords {
     pub offset: i64,
     /// The offset after the last record.
     pub end_offset: i64,
+    /// The size of the stored batch, which the node counts as traffic. It is not sent.
+    #[serde(skip)]
+    pub batch_bytes: u64,
 }
 
 /// `POST /admin/v1/topics/{topic}/records/batches`.

@@ -142,9 +142,9 @@ async fn read_records(call: Call, Name(topic): Name, body: Body) -> Result<Respo
         }
     };
     access.succeed(partition, offset..page.next_offset);
+    call.status.count_admin_records(&call.caller, &topic, Use::Read, page.scanned_bytes);
     let body = Bytes::from_owner(PageBody { page, _permit: permit });
     quota.charge(body.len());
-    call.status.count_admin_records(&call.caller, &topic, Use::Read, body.len());
     Ok(([(CONTENT_TYPE, encoding.media_type())], body).into_response())
 }
 
@@ -228,26 +228,24 @@ async fn receive_write<T: DeserializeOwned + Send + 'static>(
     Ok((request, permit))
 }
 
-/// Begins the audit of a write, unless it is a dry run. Also returns the bytes of its keys and values.
-fn begin_write(call: &Call, topic: &str, request: &WriteRecordsRequest) -> Option<(Access, usize)> {
-    let parts = request.records.iter().flat_map(|record| record.key.iter().chain(&record.value));
-    let bytes = parts.map(|part| part.0.len()).sum();
-    (!request.dry_run).then(|| (call.begin_access(WRITE_RECORDS, topic, request.reason.as_deref()), bytes))
+/// Begins the audit of a write, unless it is a dry run.
+fn begin_write(call: &Call, topic: &str, request: &WriteRecordsRequest) -> Option<Access> {
+    (!request.dry_run).then(|| call.begin_access(WRITE_RECORDS, topic, request.reason.as_deref()))
 }
 
 fn end_write(
     call: &Call,
     topic: &str,
-    access: Option<(Access, usize)>,
+    access: Option<Access>,
     result: &Result<WrittenRecords, ServiceError>,
 ) {
-    let Some((access, bytes)) = access else { return };
+    let Some(access) = access else { return };
     if result.as_ref().err().is_none_or(|error| error.code == TimedOut) {
         note_caller(call, topic, Use::Write);
     }
     match result {
         Ok(written) => {
-            call.status.count_admin_records(&call.caller, topic, Use::Write, bytes);
+            call.status.count_admin_records(&call.caller, topic, Use::Write, written.batch_bytes);
             access.succeed(written.partition, written.offset..written.end_offset);
         }
         Err(error) => access.fail(error.code.as_str()),

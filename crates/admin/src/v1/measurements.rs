@@ -6,6 +6,7 @@ use chronik_admin_types::v1::{
     TrafficUsageFilter, UsageGrouping,
 };
 use chronik_node::base::denial;
+use chronik_status::measurements::RETENTION_MS;
 
 use super::observe::query::Query;
 use crate::api_error::ApiError;
@@ -16,6 +17,8 @@ use crate::route::Route;
 
 /// The most bytes in the prefixes of a request. Each is compared with every series.
 const MAX_PREFIX_BYTES: usize = 2048;
+/// How far a caller's clock may be ahead.
+const MAX_CLOCK_SKEW_MS: i64 = 60_000;
 
 pub(super) fn routes() -> Vec<Route> {
     vec![
@@ -33,6 +36,16 @@ fn check(
 ) -> Result<(), ApiError> {
     if matches!(period, [Some(since_ms), Some(until_ms)] if until_ms < since_ms) {
         return Err(ApiError::bad_request("until_ms is before since_ms", "swap them"));
+    }
+    let now_ms = chronik_util::now_ms();
+    if period[0].is_some_and(|since_ms| since_ms > now_ms + MAX_CLOCK_SKEW_MS) {
+        return Err(ApiError::bad_request("the period begins in the future", "check the time, and this machine's clock"));
+    }
+    if period[1].is_some_and(|until_ms| until_ms < now_ms - RETENTION_MS) {
+        return Err(ApiError::bad_request("the period ended more than a week ago", "the nodes keep only the last week"));
+    }
+    if principal.is_some_and(|name| !name.contains([':', '(']) || name.ends_with(':')) {
+        return Err(ApiError::bad_request("the principal lacks its type or its name", "write it as User:alice"));
     }
     match &call.caller.view {
         Some(view) if principal.is_some() && !view.is_own_client(principal) => {
@@ -71,7 +84,7 @@ async fn usage(call: Call, (): ()) -> Result<TrafficUsage, ApiError> {
         .is_some_and(|all| filter.by != UsageGrouping::Prefix || all.len() > MAX_PREFIX_BYTES)
     {
         let hint = format!("use them with by=prefix, and at most {MAX_PREFIX_BYTES} bytes of them");
-        return Err(ApiError::bad_request("the prefixes cannot be used", hint));
+        return Err(ApiError::bad_request("the prefixes are too long, or the sums are not by prefix", hint));
     }
     Ok(call.status.traffic_usage(filter, &call.caller).await?)
 }

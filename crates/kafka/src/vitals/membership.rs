@@ -74,8 +74,9 @@ impl MemberRequest {
                 change.poll_timeouts = (reason == LeaveReason::PollTimeout).into();
             }
             (Intent::Stay, Some(UnknownMemberId | FencedMemberEpoch)) => {
+                // On a new connection, the cause may be an outage of the cluster.
+                change.evictions = consumption.is_member(group).into();
                 consumption.note_departure(group, LeaveReason::Removed, now_ms);
-                change.evictions = 1;
             }
             (_, Some(ResponseError::NotCoordinator)) => consumption.forget(group),
             _ => {}

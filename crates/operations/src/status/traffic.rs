@@ -113,14 +113,14 @@ impl StatusService {
     }
 
     /// Counts the bytes that a caller of the admin API has written to a topic, or read from it.
-    pub fn count_admin_records(&self, caller: &Caller, topic: &str, does: Use, bytes: usize) {
+    pub fn count_admin_records(&self, caller: &Caller, topic: &str, does: Use, bytes: u64) {
         let principal = caller
             .view
             .as_ref()
             .map_or_else(|| format!("Key:{}", caller.key_id), |it| it.who().principal.to_owned());
         let measure = if does == Use::Write { Measure::BytesIn } else { Measure::BytesOut };
         if let Some(topic) = self.context.metadata.image().topic(topic).filter(|_| bytes > 0) {
-            self.count_usage(measure, SeriesKey::new(&principal, &topic.name, topic.id), bytes as u64);
+            self.count_usage(measure, SeriesKey::new(&principal, &topic.name, topic.id), bytes);
         }
     }
 

@@ -173,7 +173,7 @@ impl Condition {
                 count(reads, "time")
             ),
             Self::CrashingEarly { offset, reads } => format!(
-                "Group {group} has never committed an offset. Its consumer has started over at offset {offset} of {partition} {}, and has ended just after its first records each time, so it fails on that record or on one after it.",
+                "Group {group} has never committed an offset. Its consumer has started over at offset {offset} of {partition} {}, and has ended just after its first records each time. Unless it is meant to read only these, it fails on one of them.",
                 count(reads, "time")
             ),
             Self::BeganAtEnd { offset, skipped } => format!(

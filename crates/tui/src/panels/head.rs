@@ -304,7 +304,7 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         .map(|it| it.count)
         .sum();
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
-    vec![
+    let mut all = vec![
         Counter {
             name: "nodes",
             value: format!("{up} of {nodes}"),
@@ -330,7 +330,13 @@ fn all(data: Data<'_>) -> Vec<Counter> {
             fault: (lacks > 0).then_some(BOLD),
         },
         Counter { name: "scrubbed", value: scrubbed(data), min_width: 0, fault: None },
-    ]
+    ];
+    if data.past.is_before_start(data.now_ms) && data.past.condition(data.now_ms) == Condition::Unknown {
+        for counter in &mut all {
+            (counter.value, counter.fault) = ("-".into(), None);
+        }
+    }
+    all
 }
 
 /// Says how many partitions were scrubbed, or how long ago the first of them was if all were.

@@ -36,7 +36,7 @@ pub struct Output {
 }
 
 impl Input {
-    /// Returns the change; `None` while nothing has been typed.
+    /// Returns the change; `None` while nothing has been typed, or a retention lacks its unit.
     pub(super) fn act(&self) -> Option<Act> {
         let (text, line) = (Some(self.text.trim()).filter(|text| !text.is_empty())?, self.line.clone());
         let line = match self.wish {
@@ -48,6 +48,7 @@ impl Input {
                 }
                 _ => line.option("--to-time", text),
             },
+            Wish::Retention if text.split_whitespace().any(|value| value.parse::<u64>().is_ok()) => return None,
             Wish::Retention => text.split_whitespace().fold(line, |line, value| match value {
                 _ if value.contains('=') => line.option("--set", value),
                 _ if value.ends_with(['B', 'b']) && input::bytes(value).is_ok() => {
@@ -85,8 +86,13 @@ impl State {
                 input(format!("Reset the offsets of {group}"), hint, line)
             }
             Wish::Skip => {
-                let group = &self.selected_group()?.group;
-                act(format!("Skip a record of {group}"), CommandLine::new("group skip").operand(group))
+                let GroupSummary { group, stuck_on, .. } = self.selected_group()?;
+                // A consumer that keeps retrying a record does not count as stuck, so its partition has to be named.
+                let partitions = self.queries.group(group).into_iter().flat_map(|detail| &detail.partitions);
+                let behind = partitions.filter(|it| it.lag > Some(0)).max_by_key(|it| it.lag);
+                let partition = stuck_on.clone().or(behind.map(|it| format!("{}-{}", it.topic, it.partition)));
+                let line = partition.iter().fold(CommandLine::new("group skip").operand(group), CommandLine::operand);
+                act(format!("Skip a record of {group}"), line)
             }
             Wish::Pause => match self.selected_group()? {
                 GroupSummary { group, state, .. } if state.ends_with("Paused") => {
@@ -98,7 +104,7 @@ impl State {
             },
             Wish::Retention => {
                 let topic = self.selected_topic()?;
-                let hint = "a time such as 3d, or a size for each partition such as 10GB";
+                let hint = "with a unit: a time such as 3d, or a partition's size such as 10GB";
                 input(
                     format!("Set the retention of {topic}"),
                     hint,
@@ -116,7 +122,7 @@ impl State {
             }
             Wish::Quota => {
                 let (flag, name) =
-                    self.selected_quota_entity().ok_or("select a user or client in view T, u or 9")?;
+                    self.selected_quota_entity()?;
                 let hint = "bytes per second on each node, such as in=10MB out=20MB";
                 input(
                     format!("Set the quota of {name}"),
@@ -125,7 +131,7 @@ impl State {
                 )
             }
             _ if self.undo_ids.is_empty() => {
-                return Err("this dashboard has no change to undo; see chronikctl audit".into());
+                return Err("there is no last change, or it cannot be undone; see chronikctl audit".into());
             }
             _ => act(
                 "Undo the last change".into(),
@@ -154,21 +160,28 @@ impl State {
         name.map(String::as_str).ok_or("select a topic in view 4")
     }
 
-    /// A client without a login has only its id.
-    fn selected_quota_entity(&self) -> Option<(&'static str, &str)> {
-        let (data, index) = (self.data(), self.selected_index()?);
+    fn selected_quota_entity(&self) -> Result<(&'static str, &str), &'static str> {
+        const SELECT: &str = "select a user or client in view T, u or 9";
+        let (data, index) = (self.data(), self.selected_index().ok_or(SELECT)?);
         let principal = match self.view {
-            View::Traffic => &data.usage?.rows.get(index)?.name,
-            View::Users => &data.users.users.get(index)?.principal,
+            View::Traffic => data.usage.and_then(|usage| usage.rows.get(index)).map(|row| &row.name),
+            View::Users => data.users.users.get(index).map(|user| &user.principal),
             View::Clients => {
-                let client = data.clients.get(index)?;
-                match client.principal.as_ref().filter(|principal| *principal != "User:ANONYMOUS") {
-                    Some(principal) => principal,
-                    None => return Some(("--client-id", &client.client_id)),
+                let client = data.clients.get(index).ok_or(SELECT)?;
+                let principal = client.principal.as_ref().filter(|principal| *principal != "User:ANONYMOUS");
+                if principal.is_none() {
+                    // A quota needs a whole client id, and the row may be named after a part of several.
+                    return match self.client_list().and_then(|list| list.applications.get(index)).map(|it| &it.client_ids[..]) {
+                        None => Ok(("--client-id", &client.client_id)),
+                        Some([id]) => Ok(("--client-id", id)),
+                        Some(_) => Err("it has several client ids; run quota set --client-id for each, or give it a user"),
+                    };
                 }
+                principal
             }
-            _ => return None,
+            _ => None,
         };
-        Some(("--user", principal.strip_prefix("User:").filter(|_| principal != EVERY_USER)?))
+        let user = principal.filter(|principal| *principal != EVERY_USER).and_then(|it| it.strip_prefix("User:"));
+        Ok(("--user", user.ok_or(SELECT)?))
     }
 }

@@ -121,6 +121,9 @@ impl State {
             let at_ms = moment.max(self.oldest().min(cluster.taken_at_ms));
             let mut model = Model::default();
             let mut then = self.past.rewind(cluster, &self.journal, at_ms);
+            if self.past.is_before_start(at_ms) {
+                self.measurements.correct_snapshot(&mut then);
+            }
             self.measurements.complete_snapshot(&mut then);
             model::sort(&mut then);
             model.replace(then);

@@ -105,7 +105,8 @@ fn the_past_is_unknown_until_the_nodes_have_reported_it() {
     let at_ms = NOW - 2 * DAY_MS;
     assert!(state.on(Event::Tick(NOW)).contains(&Action::Query(Question::PastState(at_ms))));
     let mut health = snapshot(1).health;
-    (health.verdict, health.findings) = (Verdict::Degraded, health.findings[..1].to_vec());
+    health.verdict = Verdict::Degraded;
+    (health.findings[0].code, health.findings[0].objects) = ("node_down".into(), vec!["node 2".into()]);
     state.on(Event::QueryFinished(QueryResult::PastState(Box::new(PastState {
         at_ms,
         step_ms: 300_000,
@@ -119,7 +120,13 @@ fn the_past_is_unknown_until_the_nodes_have_reported_it() {
         groups: vec![PastGroup { group: "billing".into(), lag: 7 }],
     }))));
     assert_eq!(orders(&state), (Some(9), Some(5.0), Some(7), 1));
+    let alive: Vec<_> = state.data().nodes().iter().map(|node| node.alive).collect();
+    assert_eq!((alive, state.data().groups().len()), (vec![true, false, true], 1));
+    assert!(state.data().model.partitions().iter().all(|view| !view.isr.contains(&2)));
     assert_eq!(state.data().past.condition(NOW - 2 * HOUR_MS), Condition::Unknown);
+    types(&mut state, ":2h");
+    state.on(Event::Key(crate::event::Key::Enter));
+    assert!(screen(&state, 80, 24).to_string().contains("nodes -"));
 }
 
 #[test]

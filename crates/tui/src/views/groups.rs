@@ -98,7 +98,8 @@ impl Rows for Groups {
         let group = &data.groups()[index];
         match column {
             1 => ink(&group.state),
-            2 => count(Some(group.members)),
+            // The state and the members of a past time are unknown.
+            2 => count(Some(group.members).filter(|_| group.state != "-")),
             3 => known(group.lag.map(|lag| grouped(lag.max(0) as u64))),
             4 => time_lag(data, group),
             5 => {

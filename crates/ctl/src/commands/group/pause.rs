@@ -50,15 +50,22 @@ impl PauseArgs {
         let (client, dry_run) = (call.client()?, self.change.dry_run);
         let (verb, risk) = if pauses { ("pause", Risk::Destructive) } else { ("resume", Risk::Harmless) };
         let part = if self.topics.is_empty() { "" } else { "partitions of " };
-        call.pass(&self.change, &format!("{verb} {part}group {}", self.group), risk)?;
+        let effect = format!("{verb} {part}group {}", self.group);
         let request = PauseGroupRequest {
             topics: (!self.topics.is_empty()).then_some(self.topics),
             partitions: (!self.partitions.is_empty()).then_some(self.partitions),
             dry_run,
-            reason: self.change.reason,
+            reason: self.change.reason.clone(),
         };
         let endpoint = if pauses { &PAUSE_GROUP } else { &RESUME_GROUP };
-        let (mut now, began) = (client.send(endpoint, [&self.group], &request).await?, Instant::now());
+        let send = async |dry_run| client.send(endpoint, [&self.group], &PauseGroupRequest { dry_run, ..request.clone() }).await;
+        let mut now = if pauses || call.is_protected() {
+            call.send_confirmed(&self.change, &effect, risk, send, |plan| describe(plan, true)).await?
+        } else {
+            call.pass(&self.change, &effect, risk)?;
+            send(dry_run).await?
+        };
+        let began = Instant::now();
         while pauses && !dry_run && !now.still_held.is_empty() && began.elapsed() < WAIT {
             tokio::time::sleep(POLL).await;
             // The change is made, so a failed look at its progress does not fail the command.

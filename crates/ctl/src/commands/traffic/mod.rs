@@ -5,9 +5,10 @@ pub(crate) mod usage;
 use std::time::Duration;
 
 use chronik_admin_types::v1::{
-    RACK_TRAFFIC, RackTraffic, TRAFFIC_USAGE, TrafficFlow, TrafficSaving, TrafficUsage,
+    RACK_TRAFFIC, RackTraffic, TRAFFIC_USAGE, TrafficFlow, TrafficSaving, TrafficUsage, TrafficUsageFilter,
 };
-use chronik_common::admin::AdminClient;
+use chronik_admin_types::ErrorCode::UnknownTopic;
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::admin::command::{CommandError, Report, node_id};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, grouped};
@@ -68,7 +69,13 @@ impl TrafficArgs {
             ("limit", Some((self.limit + 1).min(MAX_LIMIT).to_string())),
         ];
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let mut traffic = client.fetch_current(&RACK_TRAFFIC, [], &query).await?;
+        let mut traffic = match client.fetch_current(&RACK_TRAFFIC, [], &query).await {
+            // The history still has a deleted topic.
+            Err(AdminError::Refused { problem, .. }) if problem.code == UnknownTopic && has_usage && is_recorded(&client, &filter).await? => {
+                return usage::run(call, &client, &filter).await;
+            }
+            response => response?,
+        };
         let note = truncate(&mut traffic, self.limit as usize);
         let mut usage = None;
         if has_usage {
@@ -85,6 +92,10 @@ impl TrafficArgs {
         let report = call.report("RackTraffic", &body, table, || traffic.racks.clone())?;
         Ok(truncation::with_note(report, note, call))
     }
+}
+
+async fn is_recorded(client: &AdminClient, filter: &TrafficUsageFilter) -> Result<bool, AdminError> {
+    Ok(client.fetch_current(&TRAFFIC_USAGE, [], &filter.query()).await?.total > 0)
 }
 
 #[derive(Serialize)]

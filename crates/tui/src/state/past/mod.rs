@@ -99,6 +99,11 @@ impl Past {
         &self.conditions
     }
 
+    /// Whether a moment is before the dashboard's first snapshot.
+    pub fn is_before_start(&self, moment: i64) -> bool {
+        self.first_ms.is_some_and(|first| moment < first)
+    }
+
     /// Returns the condition of the cluster at a moment.
     pub fn condition(&self, moment: i64) -> Condition {
         let next = self.conditions.partition_point(|(at, _)| *at <= moment);

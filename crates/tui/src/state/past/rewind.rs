@@ -21,7 +21,7 @@ use crate::state::journal::Journal;
 impl Past {
     /// Returns the cluster as it was at a moment.
     pub(in crate::state) fn rewind(&self, now: &Snapshot, journal: &Journal, moment: i64) -> Snapshot {
-        let is_before = self.first_ms.is_some_and(|first| moment < first);
+        let is_before = self.is_before_start(moment);
         // Only events from before the first snapshot are undone: the dashboard has seen all later changes itself.
         let first = self.first_ms.unwrap_or(i64::MAX);
         let undone = journal.events.iter().filter(|event| (moment + 1..=first).contains(&event.at_ms));
