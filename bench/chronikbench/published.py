@@ -14,7 +14,7 @@ from chronikbench.scenarios import costs, failover, floor, flush_probe, page, st
 from waiting import Failed
 
 PAGE = REPOSITORY / "docs" / "reference" / "performance.md"
-ROUNDS = REPOSITORY / "docs" / "reference" / "performance" / "measured.md"
+ROUNDS = REPOSITORY / "bench" / "measured.md"
 BEGIN, END = "<!-- Written by bench/run --publish, -->\n", "<!-- until here. -->\n"
 
 MOST_BUSY_CORES = 0.2
@@ -184,7 +184,7 @@ def source(header, values):
     rounds = " or ".join(map(str, sorted(counts)))
     return (
         f"Medians of {rounds} rounds, {machine['date']}: {machine['processor']}, {machine['memory']}, Kafka {machine['kafka']}.\n"
-        f"Every round, the goals and all versions: [performance/{ROUNDS.name}](performance/{ROUNDS.name})."
+        f"Every round, the goals and all versions: [bench/{ROUNDS.name}](../../bench/{ROUNDS.name})."
     )
 
 

@@ -19,7 +19,7 @@ RELEASES = [line.split() for line in (TESTS / "clients/old-versions.txt").read_t
 @pytest.fixture(scope="module")
 def subscribed():
     """A cluster with the manual's subscription to client metrics."""
-    metrics = re.search(r"--metrics (\S+)", (TESTS.parent / "docs/diagnosis/client-metrics.md").read_text())[1].strip("'\"")
+    metrics = re.search(r"--metrics (\S+)", (TESTS.parent / "docs/diagnosis/clients.md").read_text())[1].strip("'\"")
     with clusters.Cluster(3, settings=clusters.merged(clusters.UNHURRIED, {"broker": QUICK})) as cluster:
         subscribe(types.SimpleNamespace(bootstrap=cluster.nodes[0].address), {"metrics": metrics, "interval.ms": "200"})
         yield cluster

@@ -24,7 +24,7 @@ fn reference() -> String {
         "# Metrics\n\n\
          Generated from the broker's table by `UPDATE=1 cargo test -p chronik-broker --test metrics`.\n\n\
          Every node serves `GET /metrics` on its admin port, in OpenMetrics text. With ACLs, a request \
-         [without a key](../setup/security.md#protecting-the-metrics) gets the total in the column \"Without a key\", \
+         [without a key](security.md#protecting-the-metrics) gets the total in the column \"Without a key\", \
          with `(hidden)` in place of each name. A family that \
          the node has not measured is absent. Every node reports the cluster-wide values, so take their \
          `max`, not their `sum`. Each replica reports its partition's term and offsets; only the leader \

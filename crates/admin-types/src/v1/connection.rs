@@ -100,6 +100,6 @@ pub struct ClientMetrics {
     /// The consumer group that the client names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// The figures by name, such as `produce_latency_ms`. See client-metrics.md.
+    /// The figures by name, such as `produce_latency_ms`. See clients.md.
     pub values: BTreeMap<String, f64>,
 }

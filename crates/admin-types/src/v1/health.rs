@@ -74,7 +74,7 @@ pub struct Finding {
     /// A stable code: `no_metadata_leader`, `recovered_metadata`, `recovered_partitions`, `leaderless_partitions`,
     /// `under_min_isr_partitions`, `under_replicated_partitions`, `damaged_replicas`, `node_down`, `node_drained`, `disk_full`,
     /// `disk_low`, `clock_skew`, `certificate_expired`, `certificate_expiring`, `version_mismatch`, `operation_blocked`,
-    /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `unread_records_expire`,
+    /// `wrong_answer`, `records_refused`, `archive_behind`, `restoring`, `standby`, `open_ports`, `development_node`, `unread_records_expire`,
     /// `replicas_differ`, `long_transactions`, `unsupported_requests`, `archive_incomplete`, `archive_split`, `archive_versioned`,
     /// `archive_paused`, `archive_forked`, `fenced`, `transactions_unchecked`, `incomplete_transactions`, `offsets_ahead_of_output`,
     /// `transactions_unverified`, `restore_stopped`,

@@ -96,15 +96,15 @@ finding_codes! {
     /// Mount the directory, or correct `object_store` and restart. If the wrong store has objects under `log/`,
     /// first copy them into the archive.
     ArchiveSplit: Critical, NodeReports, CodeOnly;
-    /// The cluster runs on [other hosts or directories](../data/timelines.md#other-hosts-or-directories), or
-    /// the archive has [another history](../data/timelines.md) of it. Backup, tiering and retention wait.
+    /// The cluster runs on [other hosts or directories](snapshots.md#other-hosts-or-directories), or
+    /// the archive has [another history](snapshots.md#timelines) of it. Backup, tiering and retention wait.
     ///
     /// Run `chronikctl backup resume` as the message names it. In a marked clone, which can stay paused, this
     /// is only information.
     ArchivePaused: Warning, NodeReports, CodeOnly;
     /// The cluster has begun a new timeline in the last week, and keeps the earlier one.
     ///
-    /// If no cluster needs it, [abandon it](../data/timelines.md#delete-an-earlier-timeline).
+    /// If no cluster needs it, [abandon it](snapshots.md#delete-an-earlier-timeline).
     ArchiveForked: Info, Local, CodeOnly;
     /// The bucket keeps deleted objects as noncurrent versions.
     ///
@@ -154,12 +154,12 @@ finding_codes! {
     /// disk](#a-disk-has-failed).
     DiskStalled: Warning, Local, CodeOnly;
     /// All recent flushes of a node took at least 20 ms, and ten times as long as on most other nodes. It is
-    /// [demoted](../nodes/slow-nodes.md).
+    /// [demoted](../nodes/self-repair.md#slow-nodes).
     ///
     /// Check the disk, its IOPS limit and its other users.
     DiskSlow: Warning, Local, CodeOnly;
     /// The commits of a node, and its round trips to all others, are much slower than elsewhere. It is
-    /// [demoted](../nodes/slow-nodes.md).
+    /// [demoted](../nodes/self-repair.md#slow-nodes).
     ///
     /// Check its network and its CPU.
     CommitsSlow: Warning, Local, CodeOnly;
@@ -314,7 +314,7 @@ finding_codes! {
     /// A served certificate is not valid yet, or renewed files were rejected and the old certificate stays in
     /// use.
     ///
-    /// Check the clock, or [convert the file](../setup/security.md#certificate-and-key-formats).
+    /// Check the clock, or [convert the file](../reference/security.md#certificate-and-key-formats).
     CertificateUnusable: Warning, NodeReports, CodeOnly;
     /// A group has had unread records for a minute without advancing, and its consumer [hangs, is evicted,
     /// crashes or has stopped committing](clients.md#consumers-that-do-not-advance). Paused partitions are not
@@ -481,7 +481,7 @@ finding_codes! {
     /// For a joining node, run `chronikctl remove-node ID`, then add it with the correct address.
     WrongAnswer: Info, Local, CodeOnly;
     /// In the last ten minutes, the members [rejected a
-    /// node](../setup/security.md#joining-and-changing-addresses), or let it
+    /// node](../reference/security.md#joining-and-changing-addresses), or let it
     /// [wait](disasters.md#a-node-with-an-empty-data-directory).
     ///
     /// Run the command that the finding names, or stop that node.

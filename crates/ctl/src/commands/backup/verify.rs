@@ -162,7 +162,7 @@ impl Verified {
 
     fn conclusion(&self) -> &'static str {
         if self.topics.iter().any(|topic| !topic.found.differing.is_empty()) {
-            r#"The archive has records of another history. See "Objects that differ" in timelines.md."#
+            r#"The archive has records of another history. See "Objects that differ" in snapshots.md."#
         } else if self.is_bad() {
             r#"The archive is incomplete. See "Repair the archive" in backup.md."#
         } else if self.is_empty() {
