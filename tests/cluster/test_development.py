@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import shutil
 import signal
 import subprocess
 import urllib.request
@@ -10,7 +11,7 @@ import urllib.request
 import pytest
 import wire
 from confluent_kafka import Producer
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka.admin import AdminClient, NewPartitions, NewTopic
 from development import DevelopmentNode
 from node import ctl_binary, server_binary
 from waiting import until
@@ -31,7 +32,7 @@ topics:
 
 def ctl(node, *arguments):
     flags = ["--admin", node.addresses["admin_url"], "--api-key-file", node.addresses["api_key_file"]]
-    return subprocess.run([ctl_binary(), *arguments, *flags], capture_output=True, text=True, timeout=60, env=node.environment)
+    return subprocess.run([ctl_binary(), *flags, *arguments], capture_output=True, text=True, timeout=60, env=node.environment)
 
 
 def write(node, topic, value=b"x"):
@@ -67,6 +68,7 @@ def test_it_serves_production_topics_on_loopback_and_cannot_be_joined(tmp_path):
         topics = [NewTopic("wide", 2, 5), NewTopic("assigned", 1, replica_assignment=[[2, 3, 4]])]
         for created in admin.create_topics(topics).values():
             created.result(60)
+        admin.create_partitions([NewPartitions("assigned", 2, replica_assignment=[[2, 3, 1]])])["assigned"].result(60)
         write(node, "orders", bytes(9_000_000))
 
         admin.delete_topics(["wide"])["wide"].result(60)
@@ -99,6 +101,19 @@ def test_the_next_node_deletes_the_directory_of_a_killed_one_but_not_of_a_runnin
         killed.process.wait()
         with DevelopmentNode(tmp_path) as later:
             assert set(tmp_path.iterdir()) == {pathlib.Path(node.addresses["data_dir"]) for node in (running, later)}
+
+
+@pytest.mark.kills
+def test_a_temporary_directory_is_kept_once_the_user_has_named_or_copied_it(tmp_path):
+    with DevelopmentNode(tmp_path) as killed:
+        killed.process.kill()
+        killed.process.wait()
+    named = pathlib.Path(killed.addresses["data_dir"])
+    copy = shutil.copytree(named, named.with_suffix(".saved"))
+    for arguments in (["--data-dir", named], []):
+        with DevelopmentNode(tmp_path, *arguments):
+            pass
+    assert set(tmp_path.iterdir()) == {named, copy}
 
 
 def test_a_named_directory_is_kept_and_serves_only_development_nodes(tmp_path):

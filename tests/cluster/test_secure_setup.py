@@ -50,6 +50,7 @@ def test_an_archive_has_only_its_own_keys_and_a_further_host_replaces_none(run, 
     directory = tmp_path / "prod"
     printed = run(ctl_binary(), "config", "create", "prod", "--node", "one=a", "--node", "two=b", "--node", "three=c")
     keys, first = keys_in(directory), contents(directory / "one.tar.gz")
+    assert re.search(r"^ +tar -xzf one.tar.gz -C / .* systemctl enable --now chronik$", printed, re.MULTILINE), printed
     assert not any(key.decode().strip() in printed for key in keys.values())
     (tmp_path / "elsewhere").mkdir()
     run(ctl_binary(), "config", "create", "prod", "--node", "four=a", cwd=tmp_path / "elsewhere")
@@ -95,6 +96,13 @@ def test_the_check_names_the_files_of_another_host_and_changes_nothing(run, tmp_
     assert not (root / "var").exists()
 
 
+def test_certificates_for_a_secured_file_need_no_key_and_no_further_settings(run, tmp_path):
+    run(ctl_binary(), "config", "create", "prod", "--node", "one")
+    (tmp_path / "node.toml").write_bytes(contents(tmp_path / "prod/one.tar.gz")["etc/chronik/chronik.toml"])
+    printed = run("env", "CHRONIK_ADMIN_API_KEY_FILE=missing.key", ctl_binary(), "cert", "create", "--config", "node.toml")
+    assert "one/node.pem" in printed and "[node_tls]" not in printed
+
+
 def test_health_waits_for_the_first_key_of_a_cluster_that_has_not_started(run):
     class KeylessNode(clusters.Node):
         def environment(self):
@@ -126,6 +134,7 @@ def test_the_benchmark_measures_every_node_asks_if_there_are_clients_and_leaves_
             connection.api_versions()
             refused = first.ctl("doctor", "--benchmark")
             assert refused.returncode == 2 and "delays the clients of 1 connection" in refused.stderr, refused
+            assert "The benchmark would load" in first.ctl("doctor", "--benchmark", "--dry-run").stderr
             assert "node.benchmark" not in first.ctl("audit", "-o", "json").stdout
             report = json.loads(first.ctl("doctor", "--benchmark", "--yes", "-o", "json").stdout)
         for node, measured in zip(cluster.nodes, report["benchmarks"], strict=True):
@@ -137,7 +146,7 @@ def test_the_benchmark_measures_every_node_asks_if_there_are_clients_and_leaves_
         last.stop()
         done = first.ctl("doctor", "--benchmark", "--yes")
         assert done.returncode == 10 and "node 3 was not measured" in " ".join(done.stdout.split()), done
-        assert "limits all producers" not in done.stdout
+        assert "limits all producers" not in done.stdout and "unknown for node 3, which is down" in done.stdout
 
 
 @pytest.mark.slow

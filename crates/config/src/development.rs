@@ -50,6 +50,7 @@ pub fn load_development(
 ) -> Result<NodeConfig, ConfigError> {
     let DevelopmentPorts { kafka, admin, schema_registry } = ports;
     // The node opens no port for other nodes, so these two addresses only have to differ from the others.
+    // A new partition elects its leader within half a heartbeat interval.
     let text = format!(
         r#"log_level = "warn"
 threads = 1
@@ -57,6 +58,7 @@ schema_registry.enabled = true
 bind = {{ kafka = "127.0.0.1:{kafka}", admin = "127.0.0.1:{admin}", schema_registry = "127.0.0.1:{schema_registry}", wal = "127.0.0.2:1", raft = "127.0.0.2:2" }}
 advertise = {{ kafka = "127.0.0.1:{kafka}", admin = "127.0.0.1:{admin}", wal = "closed.invalid:1", raft = "closed.invalid:2" }}
 broker = {{ offsets_topic_num_partitions = 1, group_initial_rebalance_delay_ms = 0 }}
+cluster.raft.heartbeat_interval_ms = 20
 cluster.storage.wal_segment_size = 4194304
 health.disk_low_percent = 0
 "#

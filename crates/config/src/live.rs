@@ -253,6 +253,7 @@ mod tests {
         let config = started_with(&[]);
         for (name, typed, canonical) in [
             ("replica_move_rate", "1 MiB/s", "1048576"),
+            ("disk_bytes_per_second", "1MiB", "1048576"),
             ("scrub_interval_ms", "1d", "86400000"),
             ("auto_rebalance", "OFF", "false"),
             ("log_level", "raft=DEBUG", "info,raft=debug"),

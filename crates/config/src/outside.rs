@@ -201,7 +201,9 @@ pub(super) fn whole_number<T: TryFrom<i64>>(
         Origin::Variable(name) => match name.rsplit('_').next() {
             Some("MS") => Some(input::milliseconds(&text.value)),
             Some("BYTES" | "SIZE") => Some(input::bytes(&text.value)),
-            Some("RATE") => Some(input::bytes(text.value.trim().trim_end_matches("/s"))),
+            _ if name.ends_with("_RATE") || name.ends_with("_BYTES_PER_SECOND") => {
+                Some(input::bytes(text.value.trim().trim_end_matches("/s")))
+            }
             _ => None,
         },
         _ => None,

@@ -98,7 +98,7 @@ impl NodeConfig {
         let mut entries: Vec<ConfigEntry> =
             self.values().into_iter().map(|(name, value)| self.entry(name, value)).collect();
         entries.extend(settings::ALL.iter().map(|setting| ConfigEntry {
-            secret: matches!(setting.values, Values::Secret),
+            secret: matches!(setting.values, Values::Secret) && self.is_set(setting.name),
             ..self.entry(setting.name, self.origins.declared.format(setting))
         }));
         entries.push(ConfigEntry { secret: true, ..self.entry("admin_api_key", None) });
@@ -256,5 +256,9 @@ mod tests {
         assert_eq!(find(&view, "admin_api_key"), (None, "CHRONIK_ADMIN_API_KEY"));
         assert!(!serde_json::to_string(&view).unwrap().contains("correct-horse"));
         assert!(view.entries.iter().find(|entry| entry.name == "admin_api_key").unwrap().secret);
+        assert!(
+            !view.entries.iter().find(|entry| entry.name == "join_secret").unwrap().secret,
+            "it is not set"
+        );
     }
 }

@@ -213,7 +213,7 @@ pub fn run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> 
 }
 
 async fn parse_and_run(arguments: Vec<OsString>, environment: Environment, commit: &str) -> ExitCode {
-    let matches = command().get_matches_from(topic::as_kafka_sets(arguments));
+    let matches = command().get_matches_from(topic::as_kafka_sets(help::with_global_flags_last(arguments)));
     let common = common_args(&matches);
     let output = common.output;
     let terminal = Terminal::of_process();

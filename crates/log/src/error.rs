@@ -67,7 +67,10 @@ pub enum BatchError {
     #[error("the record batch is marked LogAppendTime; only the broker may set that")]
     LogAppendTime,
     /// A timestamp outside the topic's bounds.
-    #[error("timestamp {timestamp} is outside {min}..={max}; check the producer's clock")]
+    #[error(
+        "timestamp {timestamp} is {}; check the producer's clock, and that its timestamps are in milliseconds",
+        if timestamp < min { format!("before {min}, the earliest that the topic accepts") } else { format!("after {max}, the latest that the topic accepts") }
+    )]
     Timestamp {
         /// The offending timestamp, in ms since the epoch.
         timestamp: i64,
@@ -178,5 +181,16 @@ impl BatchError {
             | Self::Compress { .. }
             | Self::Decompress { .. } => INVALID_RECORD,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_exceeded_limit_of_a_timestamp_is_named() {
+        let text = BatchError::Timestamp { timestamp: 9, min: i64::MIN, max: 5 }.to_string();
+        assert!(text.starts_with("timestamp 9 is after 5,") && !text.contains('-'), "{text}");
     }
 }

@@ -156,11 +156,13 @@ impl Benchmarks {
         while round_trips.len() < ROUND_TRIPS && began.elapsed() < time / 4 {
             round_trips.push(transfer(0).await?);
         }
-        let (mut bytes, mut sent, mut bytes_per_second) = (FIRST_TRANSFER_BYTES, 0, 0);
+        // The rate is that of all transfers together, because a limited link passes a short burst at full speed.
+        let (mut bytes, mut sent, mut sending) = (FIRST_TRANSFER_BYTES, 0, Duration::ZERO);
         while sent == 0 || (began.elapsed() < time && (sent + bytes) as u64 <= BENCHMARK_BYTES) {
-            bytes_per_second = bytes_per_second.max(rate(bytes as u64, transfer(bytes).await?));
+            sending += transfer(bytes).await?;
             (sent, bytes) = (sent + bytes, MAX_TRANSFER_BYTES.min(2 * bytes));
         }
+        let bytes_per_second = rate(sent as u64, sending);
         Ok(PeerSpeed { node_id: peer, round_trip_us: percentile_us(&mut round_trips, 50), bytes_per_second })
     }
 }

@@ -97,7 +97,7 @@ fn operation(route: &Route) -> Value {
     });
     if route.declaration.access != Access::Open {
         operation["security"] = json!([{ "key": [] }]);
-        operation["x-role"] = json!(route.declaration.access.admitted_role());
+        operation["x-role"] = json!(route.declaration.access.role());
     }
     if let Some(right) = route.declaration.access.right() {
         operation["x-right"] = json!(right);

@@ -63,6 +63,7 @@ fn documented_roles_are_those_that_authentication_requires() {
         ("/admin/v1/transactions", "get", "read"),
         ("/admin/v1/transactions/abort", "post", "operator"),
         ("/admin/v1/keys", "get", "admin"),
+        ("/admin/v1/links", "post", "admin"),
     ] {
         assert_eq!(document["paths"][path][method]["x-role"], role, "{path}");
     }

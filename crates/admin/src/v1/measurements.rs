@@ -39,13 +39,22 @@ fn check(
     }
     let now_ms = chronik_util::now_ms();
     if period[0].is_some_and(|since_ms| since_ms > now_ms + MAX_CLOCK_SKEW_MS) {
-        return Err(ApiError::bad_request("the period begins in the future", "check the time, and this machine's clock"));
+        return Err(ApiError::bad_request(
+            "the period begins in the future",
+            "check the time, and this machine's clock",
+        ));
     }
     if period[1].is_some_and(|until_ms| until_ms < now_ms - RETENTION_MS) {
-        return Err(ApiError::bad_request("the period ended more than a week ago", "the nodes keep only the last week"));
+        return Err(ApiError::bad_request(
+            "the period ended more than a week ago",
+            "the nodes keep only the last week",
+        ));
     }
     if principal.is_some_and(|name| !name.contains([':', '(']) || name.ends_with(':')) {
-        return Err(ApiError::bad_request("the principal lacks its type or its name", "write it as User:alice"));
+        return Err(ApiError::bad_request(
+            "the principal lacks its type or its name",
+            "write it as User:alice",
+        ));
     }
     match &call.caller.view {
         Some(view) if principal.is_some() && !view.is_own_client(principal) => {

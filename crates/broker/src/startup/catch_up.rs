@@ -42,7 +42,10 @@ impl<'a> CatchUp<'a> {
 
     /// Waits until this node has caught up. Meanwhile `report` gets descriptions of what is pending.
     pub(super) async fn wait(mut self, report: impl Fn(String)) {
-        let mut backoff = Backoff::fixed(CHECK_INTERVAL);
+        // A development node waits only for its own elections.
+        let first =
+            if self.context.config.is_development() { Duration::from_millis(1) } else { CHECK_INTERVAL };
+        let mut backoff = Backoff::doubling(first, CHECK_INTERVAL);
         while let Some((description, mut groups)) = self.pending() {
             report(description);
             groups.retain(|group| !self.caught_up.contains(group) && self.is_in_isr(*group));

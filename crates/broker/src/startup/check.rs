@@ -3,6 +3,7 @@
 //! Must never: create or lock a file, or open a port. The node may be running.
 
 use std::net::UdpSocket;
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -101,11 +102,27 @@ fn check_certificates(config: &NodeConfig, tls: &PortTls) -> Vec<Mistake> {
     mistakes.extend(
         other_host(config.admin_tls.as_ref(), "the admin API", &config.advertise.admin).map(Mistake::Warning),
     );
+    mistakes.extend(check_key_owners(config, tls));
     if tls.shown().iter().any(|it| it.expires_ms() < now_ms()) {
         mistakes
             .push(Mistake::Error("a certificate for clients has expired; run chronikctl cert renew".into()));
     }
     mistakes
+}
+
+/// Root can read every key. The node usually runs as the owner of its data directory.
+fn check_key_owners(config: &NodeConfig, tls: &PortTls) -> Option<Mistake> {
+    const READABLE_BY_OTHERS: u32 = 0o044;
+    let Ok(user @ 1..) = config.data_dir.metadata().map(|dir| dir.uid()) else { return None };
+    let for_clients = tls.listeners.iter().flat_map(|(it, _)| &it.tls).chain(&config.admin_tls);
+    let mut keys = for_clients.map(|it| &it.key_file).chain(config.node_tls.iter().map(|it| &it.key_file));
+    let key = keys
+        .find(|key| key.metadata().is_ok_and(|it| it.uid() != user && it.mode() & READABLE_BY_OTHERS == 0))?;
+    Some(Mistake::Warning(format!(
+        "the owner of {} cannot read {}; give the node's user access to that file",
+        config.data_dir.display(),
+        key.display()
+    )))
 }
 
 /// The node creates a missing directory in the nearest one that exists.

@@ -89,6 +89,10 @@ pub(super) async fn register(
     node: &JoiningNode,
     progress: &Progress,
 ) -> Result<(), StartError> {
+    if config.is_development() {
+        // A proposal without a leader would pause for much longer than this election takes.
+        Backoff::fixed(Duration::from_millis(1)).until(|| metadata.leader().is_some()).await;
+    }
     let (cluster_id, level) = (identity.cluster_id.clone(), identity.founding_level);
     propose_until_done(metadata, peers, Command::SetClusterId { cluster_id, level }).await?;
     let own = identity.metadata_replica().incarnation;

@@ -1,5 +1,7 @@
 //! Gives the commands their global flags, and groups the commands and the flags in `--help`.
 
+use std::ffi::OsString;
+
 use chronik_common::admin::command::{CommonArgs, is_local_command};
 use clap::builder::{Resettable, StyledStr};
 use clap::{ArgGroup, Args, Command, Id};
@@ -34,6 +36,31 @@ pub fn with_global_flags(command: Command) -> Command {
         });
     }
     if is_local_command(&name, None) { command } else { with_common_args(command) }
+}
+
+/// Moves the global flags that precede a command behind it, because only the innermost commands declare them.
+pub fn with_global_flags_last(mut arguments: Vec<OsString>) -> Vec<OsString> {
+    let common = CommonArgs::augment_args(Command::new(""));
+    let is_global = |name: &str| {
+        let names = common.get_arguments().flat_map(|it| {
+            [it.get_long().map(|long| format!("--{long}")), it.get_short().map(|short| format!("-{short}"))]
+        });
+        name == "--context" || names.flatten().any(|it| it == name)
+    };
+    let mut end = 1;
+    while let Some(word) = arguments.get(end).and_then(|it| it.to_str()) {
+        match word.split_once('=') {
+            Some((name, _)) if is_global(name) => end += 1,
+            None if is_global(word) => end += 2,
+            _ => break,
+        }
+    }
+    if end > 1 && end < arguments.len() {
+        let place =
+            arguments.iter().position(|it| it == "--").filter(|at| *at >= end).unwrap_or(arguments.len());
+        arguments[1..place].rotate_left(end - 1);
+    }
+    arguments
 }
 
 /// Lists the flags under [`GLOBAL_FLAGS`] in each innermost command. One that does not declare them gets them last.

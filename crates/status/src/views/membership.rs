@@ -14,7 +14,7 @@ pub(super) fn about_membership(findings: &mut Findings, snapshot: &ClusterSnapsh
     findings.add(
         FindingCode::JoinRejected,
         rejected.iter().map(|(node, description)| Affected::node(*node).with(*description)).collect(),
-        |n| format!("{n} with an empty data directory that the cluster has not admitted"),
+        |n| format!("the cluster has not admitted {n} with an empty data directory"),
         "node list",
     );
     let called = snapshot.reports.iter().filter(|(_, report)| !report.node.foreign_callers.is_empty());

@@ -48,7 +48,9 @@ impl Input {
                 }
                 _ => line.option("--to-time", text),
             },
-            Wish::Retention if text.split_whitespace().any(|value| value.parse::<u64>().is_ok()) => return None,
+            Wish::Retention if text.split_whitespace().any(|value| value.parse::<u64>().is_ok()) => {
+                return None;
+            }
             Wish::Retention => text.split_whitespace().fold(line, |line, value| match value {
                 _ if value.contains('=') => line.option("--set", value),
                 _ if value.ends_with(['B', 'b']) && input::bytes(value).is_ok() => {
@@ -90,8 +92,11 @@ impl State {
                 // A consumer that keeps retrying a record does not count as stuck, so its partition has to be named.
                 let partitions = self.queries.group(group).into_iter().flat_map(|detail| &detail.partitions);
                 let behind = partitions.filter(|it| it.lag > Some(0)).max_by_key(|it| it.lag);
-                let partition = stuck_on.clone().or(behind.map(|it| format!("{}-{}", it.topic, it.partition)));
-                let line = partition.iter().fold(CommandLine::new("group skip").operand(group), CommandLine::operand);
+                let partition =
+                    stuck_on.clone().or(behind.map(|it| format!("{}-{}", it.topic, it.partition)));
+                let line = partition
+                    .iter()
+                    .fold(CommandLine::new("group skip").operand(group), CommandLine::operand);
                 act(format!("Skip a record of {group}"), line)
             }
             Wish::Pause => match self.selected_group()? {
@@ -121,8 +126,7 @@ impl State {
                 )
             }
             Wish::Quota => {
-                let (flag, name) =
-                    self.selected_quota_entity()?;
+                let (flag, name) = self.selected_quota_entity()?;
                 let hint = "bytes per second on each node, such as in=10MB out=20MB";
                 input(
                     format!("Set the quota of {name}"),
@@ -171,17 +175,24 @@ impl State {
                 let principal = client.principal.as_ref().filter(|principal| *principal != "User:ANONYMOUS");
                 if principal.is_none() {
                     // A quota needs a whole client id, and the row may be named after a part of several.
-                    return match self.client_list().and_then(|list| list.applications.get(index)).map(|it| &it.client_ids[..]) {
+                    return match self
+                        .client_list()
+                        .and_then(|list| list.applications.get(index))
+                        .map(|it| &it.client_ids[..])
+                    {
                         None => Ok(("--client-id", &client.client_id)),
                         Some([id]) => Ok(("--client-id", id)),
-                        Some(_) => Err("it has several client ids; run quota set --client-id for each, or give it a user"),
+                        Some(_) => Err(
+                            "it has several client ids; run quota set --client-id for each, or give it a user",
+                        ),
                     };
                 }
                 principal
             }
             _ => None,
         };
-        let user = principal.filter(|principal| *principal != EVERY_USER).and_then(|it| it.strip_prefix("User:"));
+        let user =
+            principal.filter(|principal| *principal != EVERY_USER).and_then(|it| it.strip_prefix("User:"));
         Ok(("--user", user.ok_or(SELECT)?))
     }
 }

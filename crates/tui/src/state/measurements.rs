@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{FindingCode, GroupSummary, Object, PartitionState, PastState, Snapshot, TrafficUsage};
+use chronik_admin_types::v1::{
+    FindingCode, GroupSummary, Object, PartitionState, PastState, Snapshot, TrafficUsage,
+};
 use chronik_util::units::duration;
 
 use super::model::Model;
@@ -75,15 +77,19 @@ impl MeasurementCache {
     pub(super) fn correct_snapshot(&self, then: &mut Snapshot) {
         let Some(state) = self.state_near(then.taken_at_ms) else { return };
         let Some(health) = &state.health else { return };
-        then.groups.retain(|group| state.groups.binary_search_by(|past| past.group.cmp(&group.group)).is_ok());
-        let lost = health.findings.iter().filter(|it| it.code == FindingCode::NodeDown).flat_map(|it| &it.objects);
+        then.groups
+            .retain(|group| state.groups.binary_search_by(|past| past.group.cmp(&group.group)).is_ok());
+        let lost =
+            health.findings.iter().filter(|it| it.code == FindingCode::NodeDown).flat_map(|it| &it.objects);
         let lost: Vec<_> = lost.map(|it| &it.object).collect();
         for node in &mut then.nodes {
             node.alive = !lost.contains(&&Object::Node(node.node_id));
         }
         for node in then.nodes.iter_mut().filter(|node| !node.alive) {
             node.out_of_sync = node.replicas;
-            for view in then.partitions.iter_mut().filter(|view| view.isr.contains(&node.node_id)).map(Arc::make_mut) {
+            for view in
+                then.partitions.iter_mut().filter(|view| view.isr.contains(&node.node_id)).map(Arc::make_mut)
+            {
                 view.isr.retain(|id| *id != node.node_id);
                 view.state = view.state.max(PartitionState::UnderReplicated);
             }

@@ -99,7 +99,7 @@ impl Rows for Groups {
         match column {
             1 => ink(&group.state),
             // The state and the members of a past time are unknown.
-            2 => count(Some(group.members).filter(|_| group.state != "-")),
+            2 => count((group.state != "-").then_some(group.members)),
             3 => known(group.lag.map(|lag| grouped(lag.max(0) as u64))),
             4 => time_lag(data, group),
             5 => {

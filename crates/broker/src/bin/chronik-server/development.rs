@@ -19,7 +19,8 @@ use tokio::net::TcpSocket;
 
 /// The file that marks the directory of a development node.
 const MARKER: &str = "development";
-/// The file that marks a directory as temporary. Its node holds a lock on it.
+/// The file that marks a directory as temporary. It holds the directory's path, so it does not mark a copy. Its node holds
+/// a lock on it.
 const TEMPORARY: &str = "temporary";
 const TEMPORARY_PREFIX: &str = "chronik-dev-";
 
@@ -68,6 +69,7 @@ impl Development {
             };
         }
         let (dir, temporary) = if let Some(dir) = data_dir {
+            keep(&dir).with_context(|| dir.display().to_string())?;
             (std::path::absolute(dir)?, None)
         } else {
             let temporary = create_temporary()
@@ -133,6 +135,23 @@ fn reserve_port(reserved: &mut Vec<TcpSocket>) -> io::Result<u16> {
     Ok(port)
 }
 
+/// The user may name the temporary directory of a node that was killed.
+fn keep(dir: &Path) -> anyhow::Result<()> {
+    if dir.exists() && !dir.is_dir() {
+        bail!("it is not a directory; pass a directory to --data-dir");
+    }
+    if dir.join(MARKER).exists() && dir.join(TEMPORARY).exists() {
+        fs::remove_file(dir.join(TEMPORARY))?;
+    }
+    Ok(())
+}
+
+fn is_abandoned(dir: &Path) -> io::Result<bool> {
+    let marker = dir.join(TEMPORARY);
+    let is_original = fs::read(&marker)? == dir.canonicalize()?.as_os_str().as_encoded_bytes();
+    Ok(is_original && File::open(marker)?.try_lock().is_ok())
+}
+
 fn mark(dir: &Path) -> anyhow::Result<()> {
     if dir.join(MARKER).exists() {
         return Ok(());
@@ -147,9 +166,9 @@ fn mark(dir: &Path) -> anyhow::Result<()> {
 /// Also deletes the directories of this user's nodes that were killed.
 fn create_temporary() -> io::Result<(TempDir, File)> {
     for entry in fs::read_dir(std::env::temp_dir())?.flatten() {
-        let is_abandoned =
-            || File::open(entry.path().join(TEMPORARY)).is_ok_and(|file| file.try_lock().is_ok());
-        if entry.file_name().to_string_lossy().starts_with(TEMPORARY_PREFIX) && is_abandoned() {
+        if entry.file_name().to_string_lossy().starts_with(TEMPORARY_PREFIX)
+            && is_abandoned(&entry.path()).unwrap_or(false)
+        {
             // Another starting node may be deleting it too.
             drop(fs::remove_dir_all(entry.path()));
         }
@@ -159,7 +178,8 @@ fn create_temporary() -> io::Result<(TempDir, File)> {
         .permissions(Permissions::from_mode(0o700))
         .tempdir()?;
     // The file gets its name only once it is locked.
-    let file = tempfile::NamedTempFile::new_in(dir.path())?;
+    let mut file = tempfile::NamedTempFile::new_in(dir.path())?;
+    file.write_all(dir.path().canonicalize()?.as_os_str().as_encoded_bytes())?;
     file.as_file().lock()?;
     let lock = file.persist(dir.path().join(TEMPORARY))?;
     Ok((dir, lock))

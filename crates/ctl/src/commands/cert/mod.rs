@@ -114,7 +114,7 @@ impl CertCommand {
 
 impl CreateArgs {
     fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let mut nodes = self.nodes(call)?;
+        let (mut nodes, has_settings) = self.nodes(call)?;
         let mut entries = entries_of(&mut nodes, &self.alias)?;
         for name in &self.client {
             entries.push(Entry::of_client(name)?);
@@ -124,20 +124,26 @@ impl CreateArgs {
         folder.complete(&nodes)?;
         let mut text = render_files(&folder, &made, self.signing.days);
         if !nodes.is_empty() {
-            text += &configuration(&folder, &nodes)?;
+            text += &configuration(&folder, &nodes, has_settings)?;
         }
         Ok(Report::new(visible_lines(&text).into_owned()))
     }
 
-    fn nodes(&self, call: &Call<'_>) -> Result<Vec<Node>, CommandError> {
+    /// Also returns whether their configuration already names certificates for all ports.
+    fn nodes(&self, call: &Call<'_>) -> Result<(Vec<Node>, bool), CommandError> {
         let is_said = !self.host.is_empty() || !self.client.is_empty();
         if is_said && self.config.is_none() {
-            return Ok(nodes::on(&self.host));
+            return Ok((nodes::on(&self.host), false));
         }
         self.config.as_deref().map(require_settings).transpose()?;
         let of_the_service = Some(PathBuf::from(CLUSTER_CONFIG_FILE)).filter(|file| file.exists());
         let flags = Flags { config: self.config.clone(), default_config: of_the_service, ..Flags::default() };
-        Ok(nodes::of(&load(&flags, call.session.environment)?))
+        // The key is not needed, and its file may not exist yet.
+        let config = load(&flags, &call.session.environment.clone().without("CHRONIK_ADMIN_API_KEY_FILE"))?;
+        let has_settings = config.admin_tls.is_some()
+            && config.node_tls.is_some()
+            && config.kafka_listeners().iter().any(|it| it.tls.is_some());
+        Ok((nodes::of(&config), has_settings))
     }
 }
 
@@ -218,7 +224,7 @@ fn render_files(folder: &Folder, made: &Made, days: u32) -> String {
 }
 
 /// Returns what has to be added to the configuration of the nodes.
-fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError> {
+fn configuration(folder: &Folder, nodes: &[Node], has_settings: bool) -> Result<String, CommandError> {
     let mut out = String::new();
     let is_here = matches!(nodes, [node] if node.name == THIS_MACHINE);
     let place = if is_here {
@@ -231,6 +237,9 @@ fn configuration(folder: &Folder, nodes: &[Node]) -> Result<String, CommandError
         }
         PathBuf::from(ON_A_HOST)
     };
+    if has_settings {
+        return Ok(out);
+    }
     out += "\nThen add the following to each node's configuration. To migrate a running cluster\nstep by step, see \"TLS between nodes\" in the guide's security.md.\n\n";
     Ok(out + &settings(&place))
 }

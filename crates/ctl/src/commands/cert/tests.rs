@@ -67,7 +67,7 @@ fn a_configuration_says_by_which_names_each_node_is_reached() {
 fn what_is_printed_names_the_files_to_keep_and_those_to_copy() {
     let nodes = on_hosts(&["host1.example.com", "host2.example.com"]);
     let (_place, folder, made) = made(&nodes, &["grafana"]);
-    let text = render_files(&folder, &made, 365) + &configuration(&folder, &nodes).unwrap();
+    let text = render_files(&folder, &made, 365) + &configuration(&folder, &nodes, false).unwrap();
     insta::assert_snapshot!("cert_created", text.replace(&folder.0.display().to_string(), "tls"));
 }
 

@@ -9,6 +9,7 @@
 //!
 //! Must never: replace a key, or the context of another cluster.
 
+use std::fmt::Write as _;
 use std::fs::DirBuilder;
 use std::io::ErrorKind;
 use std::os::unix::fs::DirBuilderExt;
@@ -192,7 +193,7 @@ fn write(dir: &Path, layout: &Layout, days: u32) -> Result<Vec<PathBuf>, Command
     let write_archive = |host: &Host| {
         // tar and scp take a name with a colon for a file on another host.
         let (path, certificates) =
-            (dir.join(format!("{}.tar.gz", host.name.replace(':', "-"))), dir.join("tls").join(&host.name));
+            (dir.join(format!("{}.tar.gz", host.name.replace(':', "_"))), dir.join("tls").join(&host.name));
         let content = archive::build(&layout.configuration(host), key.reveal(), &certificates);
         put(&path, content.map_err(|error| unusable(&certificates, &error))?, Put::ReplaceSecret)?;
         Ok(path)
@@ -223,25 +224,21 @@ impl Created {
             let line = CommandLine::new("chronikctl").words(words);
             if self.is_current_context { line } else { line.option("--context", &self.context) }
         };
-        line(
-            &mut out,
-            format_args!(
-                "\n1. Open the ports {WAL_PORT} and {RAFT_PORT} to the nodes, {KAFKA_PORT} and 8081 to applications, and {ADMIN_PORT} to operators.\n\
+        let _ = writeln!(
+            out,
+            "\n1. Open the ports {WAL_PORT} and {RAFT_PORT} to the nodes, {KAFKA_PORT} and 8081 to applications, and {ADMIN_PORT} to operators.\n\
                  2. Install the package on each new host, and copy its archive there. Run this as root, and then delete the copy:\n     \
                  tar -xzf {} -C / && chronik-server start --check --config {CLUSTER_CONFIG_FILE} && systemctl enable --now chronik\n\
                  3. Wait for the cluster:\n     {}",
-                name(example),
-                command("health --wait")
-            ),
+            name(example),
+            command("health --wait")
         );
         if is_first {
-            line(
-                &mut out,
-                format_args!(
-                    "4. Create a user for each application, and a key for Prometheus:\n     {}\n     {}",
-                    command("user create orders-service --client-config java"),
-                    command("key create prometheus --role read")
-                ),
+            let _ = writeln!(
+                out,
+                "4. Create a user for each application, and a key for Prometheus:\n     {}\n     {}",
+                command("user create orders-service --client-config java"),
+                command("key create prometheus --role read")
             );
         }
         out

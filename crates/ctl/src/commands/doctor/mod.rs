@@ -91,6 +91,10 @@ pub struct DoctorArgs {
     /// Run the benchmark without confirmation, although the cluster has clients
     #[arg(short, long, requires = "benchmark")]
     yes: bool,
+
+    /// Describe the benchmark without running it
+    #[arg(long, requires = "benchmark")]
+    dry_run: bool,
 }
 
 fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &str) -> Check {
@@ -101,7 +105,7 @@ fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy
 pub(crate) async fn run(call: &Call<'_>, args: DoctorArgs) -> Result<Report, CommandError> {
     let (mut checks, mut benchmarks) = (examine(call).await, Vec::new());
     if args.benchmark && checks.iter().any(|it| it.check == "admin API" && it.outcome == Outcome::Ok) {
-        benchmarks = benchmark::run(call, args.yes).await?;
+        benchmarks = benchmark::run(call, &args).await?;
         checks.extend(benchmark::checks(&benchmarks));
     }
     let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
@@ -196,10 +200,21 @@ async fn ports(nodes: &[NodeInfo]) -> Vec<Check> {
             listeners.iter().map(|(name, address)| (format!("the listener {name}"), address.clone()));
         ports.extend(own.chain(further).map(|(port, address)| port_failure(port, node.node_id, address)));
     }
+    let down: Vec<_> = nodes.iter().filter(|info| !info.node.alive).map(|info| info.node.node_id).collect();
     let mut checks: Vec<_> = join_all(ports).await.into_iter().flatten().collect();
     if checks.is_empty() {
-        checks.push(check("ports", Outcome::Ok, "Kafka and admin ports accept connections from here", ""));
+        let whose = if down.is_empty() { "" } else { " of the running nodes" };
+        checks.push(check(
+            "ports",
+            Outcome::Ok,
+            format!("Kafka and admin ports{whose} accept connections from here"),
+            "",
+        ));
     }
+    let unknown = |node| {
+        check("ports", Outcome::Warn, format!("unknown for node {node}, which is down"), "start the node")
+    };
+    checks.extend(down.into_iter().map(unknown));
     checks
 }
 

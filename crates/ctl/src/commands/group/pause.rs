@@ -58,7 +58,9 @@ impl PauseArgs {
             reason: self.change.reason.clone(),
         };
         let endpoint = if pauses { &PAUSE_GROUP } else { &RESUME_GROUP };
-        let send = async |dry_run| client.send(endpoint, [&self.group], &PauseGroupRequest { dry_run, ..request.clone() }).await;
+        let send = async |dry_run| {
+            client.send(endpoint, [&self.group], &PauseGroupRequest { dry_run, ..request.clone() }).await
+        };
         let mut now = if pauses || call.is_protected() {
             call.send_confirmed(&self.change, &effect, risk, send, |plan| describe(plan, true)).await?
         } else {

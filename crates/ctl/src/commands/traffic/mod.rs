@@ -4,12 +4,12 @@ pub(crate) mod usage;
 
 use std::time::Duration;
 
+use chronik_admin_types::ErrorCode::UnknownTopic;
 use chronik_admin_types::v1::{
     RACK_TRAFFIC, RackTraffic, TRAFFIC_USAGE, TrafficFlow, TrafficSaving, TrafficUsage, TrafficUsageFilter,
 };
-use chronik_admin_types::ErrorCode::UnknownTopic;
-use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::admin::command::{CommandError, Report, node_id};
+use chronik_common::admin::{AdminClient, AdminError};
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{bytes, grouped};
 use clap::Args;
@@ -71,7 +71,9 @@ impl TrafficArgs {
         let query: Vec<_> = query.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let mut traffic = match client.fetch_current(&RACK_TRAFFIC, [], &query).await {
             // The history still has a deleted topic.
-            Err(AdminError::Refused { problem, .. }) if problem.code == UnknownTopic && has_usage && is_recorded(&client, &filter).await? => {
+            Err(AdminError::Refused { problem, .. })
+                if problem.code == UnknownTopic && has_usage && is_recorded(&client, &filter).await? =>
+            {
                 return usage::run(call, &client, &filter).await;
             }
             response => response?,

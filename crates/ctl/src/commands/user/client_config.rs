@@ -154,7 +154,7 @@ impl ClientConfig {
             settings.extend([("sasl.username", user.to_owned()), ("sasl.password", password.to_owned())]);
             if let Some((path, _)) = &self.authorities {
                 settings.push((
-                    "# Copy this file to the application's host.\nssl.ca.location",
+                    "# Copy the following CA file to the application's host.\nssl.ca.location",
                     path.display().to_string(),
                 ));
             }

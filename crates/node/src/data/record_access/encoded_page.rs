@@ -35,7 +35,11 @@ impl EncodedPage {
     /// Returns `None` for a reply of another form.
     pub(super) fn from_reply(reply: &Bytes) -> Option<Self> {
         let mut header = reply.strip_prefix(&[MARK])?;
-        Some(Self { next_offset: header.try_get_i64().ok()?, scanned_bytes: header.try_get_u64().ok()?, reply: reply.clone() })
+        Some(Self {
+            next_offset: header.try_get_i64().ok()?,
+            scanned_bytes: header.try_get_u64().ok()?,
+            reply: reply.clone(),
+        })
     }
 
     pub(super) fn into_reply(self) -> Bytes {

@@ -179,14 +179,21 @@ impl RecordAccess {
         has_letters: bool,
     ) -> Result<WrittenRecords, ServiceError> {
         let Batch { topic, group, partition, count, bytes } = batch;
-        let Some(bytes) = bytes else { return Ok(WrittenRecords { partition, offset: -1, end_offset: -1, batch_bytes: 0 }) };
+        let Some(bytes) = bytes else {
+            return Ok(WrittenRecords { partition, offset: -1, end_offset: -1, batch_bytes: 0 });
+        };
         let batch_bytes = bytes.len() as u64;
         self.leader(group).map_err(|reason| partition_unavailable(name, partition, &reason))?;
         match self.records.append_for_operator(group, bytes, has_letters, WRITE_TIMEOUT).await {
             Ok(at) => {
                 // Dead letters have no client that would record their write.
                 self.uses.note_topic(topic, chronik_kafka::Use::Write);
-                Ok(WrittenRecords { partition, offset: at.base_offset, end_offset: at.base_offset + count, batch_bytes })
+                Ok(WrittenRecords {
+                    partition,
+                    offset: at.base_offset,
+                    end_offset: at.base_offset + count,
+                    batch_bytes,
+                })
             }
             Err(failure) => Err(write_error(name, partition, failure)),
         }

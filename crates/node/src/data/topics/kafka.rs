@@ -107,11 +107,16 @@ impl Topics {
     /// Raises a topic's number of partitions to the total that a `CreatePartitions` request gives.
     pub async fn create_partitions(
         &self,
-        more: MorePartitions,
+        mut more: MorePartitions,
         validate_only: bool,
         timeout: Duration,
         consequences: &Consequences,
     ) -> Result<(), Failure> {
+        if self.context.config.is_development()
+            && let Some(assigned) = &mut more.assignments
+        {
+            assigned.fill(vec![self.context.id()]);
+        }
         let command = Command::CreatePartitions {
             topic: self.known(&more.topic)?.id,
             total: more.count,
