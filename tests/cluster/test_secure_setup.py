@@ -204,3 +204,10 @@ def test_four_hosts_need_one_copy_and_one_command_each(tmp_path):
         install(hosts[3], laptop.run("cd /; chronikctl config create prod --node host4=a"))
         until(lambda: "4" in laptop.run("chronikctl node list -o name").split(), "the fourth node has joined", 120, 1)
         assert_nothing_is_reported(hosts[3], 4)
+
+        # The first 64 KiB pass such a link at full speed.
+        (link,) = json.loads(hosts[2].run("ip -json link show type veth"))
+        hosts[2].run(f"tc qdisc add dev {link['ifname']} root tbf rate 80mbit burst 64k latency 50ms")
+        report = json.loads(laptop.run("chronikctl doctor --benchmark --yes -o json", seconds=120))
+        rates = [peer["bytes_per_second"] for peer in report["benchmarks"][2]["peers"]]
+        assert len(rates) == 3 and max(rates) < 11e6, report
