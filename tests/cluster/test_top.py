@@ -168,7 +168,7 @@ def test_a_stuck_group_is_cured_with_keystrokes_alone(unhurried_cluster, topic):
         terminal.wait("> Cancel <", "chronikctl group skip billing", f"{topic}-0"[-10:])
         assert processed == [b"first"]
         terminal.press("Right", "Enter")
-        terminal.wait("U undoes it", seconds=60)
+        terminal.wait("The group skips 1 record", "Done.", seconds=60)
         until(lambda: b"last" in processed, "the group continues", 60)
         assert "group.skip" in unhurried_cluster.nodes[0].ctl("audit", "-o", "json").stdout
 

@@ -65,7 +65,7 @@ fn commands(command: &clap::Command) -> Vec<Vec<String>> {
 const NOT_CHANGING: &str = "\
     acl check, \
     acl list, assess, audit, backup list, backup status, backup verify, cert create, cert renew, client list, \
-    completions, config list, config view, context add, context list, context login, context logout, \
+    completions, config create, config list, config view, context add, context list, context login, context logout, \
     context remove, context show, context use, \
     debug bundle, demo, diff, doctor, events, export, group describe, group discarded, group list, health, \
     key describe, key list, link describe, \
@@ -85,7 +85,13 @@ fn every_changing_command_takes_dry_run_reason_and_yes() {
         let changes = !command.has_subcommands() && !exempt.remove(name.as_str());
         for flag in ["dry-run", "reason", "yes"] {
             let has_flag = command.get_arguments().any(|argument| argument.get_long() == Some(flag));
-            assert_eq!(has_flag, changes, "{name} --{flag}: flatten ChangeArgs, or list it in NOT_CHANGING");
+            // The benchmark changes nothing, but it delays clients.
+            let asks = name == "doctor" && flag != "reason";
+            assert_eq!(
+                has_flag,
+                changes || asks,
+                "{name} --{flag}: flatten ChangeArgs, or list it in NOT_CHANGING"
+            );
         }
     }
     assert!(exempt.is_empty(), "these commands do not exist: {exempt:?}");

@@ -37,6 +37,8 @@ pub struct Position {
     pub reread: Option<Read>,
     /// The offset of its first request, and the number of offsets that the log had before it.
     pub start: Option<(i64, i64)>,
+    /// The time of that request.
+    pub started_ms: i64,
 }
 
 /// Requests that returned the records at one offset.
@@ -120,6 +122,8 @@ pub struct Membership {
     pub partitions: Vec<(String, i32)>,
     /// Some of those that had no committed offset.
     pub new_partitions: Vec<(String, i32)>,
+    /// The time of its last request before it learned of the first of these.
+    pub new_since_ms: i64,
 }
 
 /// What one connection consumes.
@@ -150,7 +154,8 @@ impl Consumption {
             return;
         }
         let start = Some((offset, offset.saturating_sub(log_start)));
-        let new = || Position { offset, changed_ms: now_ms, start, ..Position::default() };
+        let new =
+            || Position { offset, changed_ms: now_ms, start, started_ms: now_ms, ..Position::default() };
         let position = self.positions.entry(partition).or_insert_with(new);
         if offset != position.offset || (has_records && position.last_read != Some(offset)) {
             (position.offset, position.changed_ms) = (offset, now_ms);
@@ -206,10 +211,11 @@ impl Consumption {
 
     /// Records the committed offsets that a member has received for some partitions of a topic. A negative one is missing.
     pub fn note_offsets(&mut self, group: &str, topic: &str, offsets: impl IntoIterator<Item = (i32, i64)>) {
-        let Some(Membership { partitions, new_partitions, .. }) = self.membership(prefix(group, MAX_TEXT))
-        else {
-            return;
-        };
+        let Some(membership) = self.membership(prefix(group, MAX_TEXT)) else { return };
+        let Membership { partitions, new_partitions, new_since_ms, last_request_ms, .. } = membership;
+        if new_partitions.is_empty() {
+            *new_since_ms = *last_request_ms;
+        }
         for (index, offset) in offsets {
             for list in
                 [Some(&mut *partitions), (offset < 0).then_some(&mut *new_partitions)].into_iter().flatten()

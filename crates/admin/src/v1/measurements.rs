@@ -50,10 +50,12 @@ fn check(
             "the nodes keep only the last week",
         ));
     }
-    if principal.is_some_and(|name| !name.contains([':', '(']) || name.ends_with(':')) {
+    let is_principal =
+        |name: &str| ["User:", "Key:", "("].iter().any(|kind| name.starts_with(kind) && name != *kind);
+    if principal.is_some_and(|name| !is_principal(name)) {
         return Err(ApiError::bad_request(
-            "the principal lacks its type or its name",
-            "write it as User:alice",
+            "the principal has an unknown type, or no name",
+            "write it as User:alice or Key:ID",
         ));
     }
     match &call.caller.view {

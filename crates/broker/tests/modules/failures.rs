@@ -16,6 +16,7 @@ type Exception = (&'static str, &'static str);
 const EMPTY_RESULTS: &[Exception] = &[
     ("admin/idempotency", "the body is in memory, so reading it cannot fail"),
     ("broker/startup/admin_key", "an unreadable key file is written again"),
+    ("broker/startup/check", "a name without an address gets a warning"),
     ("broker/startup/peer_states", "without DNS, the other addresses may still be right"),
     ("broker/startup/progress", "`None` means that the node does not wait for others"),
     ("cluster/announcer", "without DNS, the other addresses may still be right"),

@@ -10,6 +10,9 @@ use super::{Condition, Finding, MAX_UNCOMMITTED, Participant, Readers, Subject};
 
 /// For how long after a consumer's first join its start is mentioned.
 const START_MAX_AGE_MS: i64 = 60 * 60_000;
+/// How soon a consumer fetches once it knows that it has no offset. A later first fetch may be the first one on a new
+/// leader, or on a new connection.
+const FIRST_FETCH_MS: i64 = 5000;
 
 pub(super) fn new_partitions(
     participants: &[Participant<'_>],
@@ -29,8 +32,15 @@ pub(super) fn began_at_end<'a>(
     image: &'a MetadataImage,
 ) -> Option<Finding<'a>> {
     let all = readers.of(subject);
+    let memberships = subject.participants.iter().map(|it| it.membership);
+    let since_ms = memberships.filter(|it| !it.new_partitions.is_empty()).map(|it| it.new_since_ms).min()?;
     let of_partition = |id: &PartitionId| {
-        let (offset, skipped) = all.iter().filter_map(|it| it.state.position(*id)?.start).min()?;
+        let starts = all
+            .iter()
+            .filter_map(|it| it.state.position(*id))
+            .filter_map(|it| Some((it.start?, it.started_ms)));
+        let ((offset, skipped), _) =
+            starts.min().filter(|(_, started_ms)| started_ms - since_ms <= FIRST_FETCH_MS)?;
         Some((u64::try_from(skipped).ok().filter(|skipped| *skipped > 0)?, offset, *id))
     };
     let (skipped, offset, (topic, index)) = subject.new_partitions.iter().filter_map(of_partition).max()?;

@@ -307,6 +307,8 @@ fn a_new_group_that_begins_after_the_first_record_is_mentioned() {
         assert_eq!(script.join(0).fetch(1, offset).at(5), expected);
     }
     assert_eq!(Script::default().join(0).fetch(1, COMMITTED).at(5), "", "it has continued at its offset");
+    let mut script = Script { has_no_offsets: true, ..Script::default() };
+    assert_eq!(script.join(0).fetch(8, 100).at(9), "", "an earlier leader may have served it");
 }
 
 #[test]

@@ -87,7 +87,10 @@ pub(super) fn draw(look: Look<'_>, index: usize, part: Part, buffer: &mut Buffer
                 let partitions = count(detail.partitions.len() as u64, "partition");
                 format!("{} · {partitions} · ", count(group.members, "member"))
             });
-            let note = format!("{partitions}coordinator: node {}", group.coordinator);
+            // The measurements of the past name no coordinator.
+            let coordinator =
+                if group.coordinator > 0 { format!("node {}", group.coordinator) } else { "unknown".into() };
+            let note = format!("{partitions}coordinator: {coordinator}");
             rule(buffer, area, &visible(&group.group), &note, false);
             paragraphs(buffer, inner, &culprit(look, group, detail));
         }

@@ -1,4 +1,4 @@
-//! Estimates what the same topics would need on Chronik, from the measurements in docs/setup/deployment.md, "Capacity".
+//! Estimates what the same topics would need on Chronik, from the measurements in docs/setup/capacity.md, "Capacity".
 
 use serde::Serialize;
 
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn the_figures_are_those_of_the_guide() {
-        let guide = include_str!("../../../../../docs/setup/deployment.md");
+        let guide = include_str!("../../../../../docs/setup/capacity.md");
         for figure in [
             format!("| memory of a node without topics | {} MB |", NODE / 1_000_000),
             format!("| {} kB while quiesced, as a planning figure;", REPLICA[0] / 1000),
@@ -53,10 +53,7 @@ mod tests {
             format!("| 1.{:02} to ", DISK_PERCENT[0] - 100),
             format!("; 1.{:02} with records of 100 bytes", DISK_PERCENT[1] - 100),
         ] {
-            assert!(
-                guide.contains(&figure),
-                "docs/setup/deployment.md says something else than \"{figure}\""
-            );
+            assert!(guide.contains(&figure), "docs/setup/capacity.md says something else than \"{figure}\"");
         }
     }
 }

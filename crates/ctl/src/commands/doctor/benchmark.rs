@@ -8,7 +8,7 @@ use chronik_common::admin::AdminError;
 use chronik_common::admin::command::CommandError;
 use chronik_util::units::{bytes, count};
 
-use super::{Check, DoctorArgs, Outcome, check};
+use super::outcome::{Check, Outcome, check};
 use crate::support::call::Call;
 use crate::support::confirm::Risk;
 
@@ -23,7 +23,11 @@ const SLOW_RATE: u64 = 50 << 20;
 const REPLICAS: u64 = 3;
 
 /// Measures one node at a time, because nodes may share a disk or a network.
-pub(super) async fn run(call: &Call<'_>, args: &DoctorArgs) -> Result<Vec<NodeBenchmark>, CommandError> {
+pub(super) async fn run(
+    call: &Call<'_>,
+    yes: bool,
+    dry_run: bool,
+) -> Result<Vec<NodeBenchmark>, CommandError> {
     let client = call.client()?;
     let nodes: Vec<_> =
         client.fetch(&LIST_NODES, [], &[]).await?.into_views().filter(|it| it.role.is_some()).collect();
@@ -41,11 +45,11 @@ pub(super) async fn run(call: &Call<'_>, args: &DoctorArgs) -> Result<Vec<NodeBe
         "load the disk and the network of each node for up to {BENCHMARK_SECONDS} s, with a temporary file of up to {}{clients}",
         bytes(BENCHMARK_BYTES)
     );
-    if args.dry_run {
+    if dry_run {
         call.note(&format!("The benchmark would {effect}."));
         return Ok(Vec::new());
     }
-    call.pass_with(&effect, risk, args.yes, false)?;
+    call.pass_with(&effect, risk, yes, false)?;
     let mut results = Vec::new();
     for node_id in nodes.iter().map(|node| node.node_id) {
         if call.common.output.is_for_people() {

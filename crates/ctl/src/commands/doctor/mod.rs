@@ -4,6 +4,7 @@
 //! The verdicts are pure functions of what was found. Nothing is changed.
 
 mod benchmark;
+mod outcome;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,6 +24,7 @@ use serde::Serialize;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use self::outcome::{Check, Outcome, check};
 use crate::commands::traffic::{NAME_RACKS, describe, total};
 use crate::support::call::{Call, help_end};
 use crate::support::table::ids;
@@ -47,28 +49,6 @@ const DAY_MS: i64 = 24 * 60 * 60 * 1000;
 const NOTABLE_RATE: u64 = 100 << 10;
 /// The most savings that are named.
 const SAVINGS: usize = 5;
-
-/// How a check ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum Outcome {
-    Ok,
-    Warn,
-    Fail,
-}
-
-/// The result of one check.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[expect(clippy::struct_field_names, reason = "it is the name in JSON")]
-struct Check {
-    check: &'static str,
-    outcome: Outcome,
-    /// What was found.
-    found: String,
-    /// What to do about it; empty if nothing.
-    #[serde(skip_serializing_if = "str::is_empty")]
-    remedy: String,
-}
 
 /// The results of all checks.
 #[derive(Debug, Serialize)]
@@ -97,15 +77,10 @@ pub struct DoctorArgs {
     dry_run: bool,
 }
 
-fn check(check: &'static str, outcome: Outcome, found: impl Into<String>, remedy: &str) -> Check {
-    let remedy = if outcome == Outcome::Ok { "" } else { remedy };
-    Check { check, outcome, found: found.into(), remedy: remedy.into() }
-}
-
 pub(crate) async fn run(call: &Call<'_>, args: DoctorArgs) -> Result<Report, CommandError> {
     let (mut checks, mut benchmarks) = (examine(call).await, Vec::new());
     if args.benchmark && checks.iter().any(|it| it.check == "admin API" && it.outcome == Outcome::Ok) {
-        benchmarks = benchmark::run(call, &args).await?;
+        benchmarks = benchmark::run(call, args.yes, args.dry_run).await?;
         checks.extend(benchmark::checks(&benchmarks));
     }
     let worst = checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::Ok);
