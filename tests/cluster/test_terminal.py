@@ -301,6 +301,13 @@ def test_certificates_are_made_and_renewed_without_a_cluster(shop, tmp_path):
         keep("cert renew", [terminal.run("chronikctl cert renew")], known)
 
 
+@session("config create")
+def test_the_files_of_a_cluster_are_written_and_a_host_is_added(shop, tmp_path):
+    with prompt(shop, tmp_path, 160, 50) as terminal:
+        hosts = ["--node host1=a --node host2=b --node host3=c", "--node host4=a"]
+        keep("config create", [terminal.run(f"chronikctl config create prod {it}") for it in hosts], literals(shop, tmp_path))
+
+
 @session("context add", "context list", "context show", "context use", "context remove")
 def test_a_protected_context_asks_before_a_change(shop, tmp_path):
     known = literals(shop, tmp_path)
@@ -350,13 +357,13 @@ def test_the_version_is_printed(shop, tmp_path):
 
 
 def at_rest(terminal, question):
-    """The answer once no topic is told to be written to: what groups commit counts for some seconds."""
+    """The answer once no topic is told to be written to: what groups commit counts for some seconds, and a new leader's rate is unknown."""
     shot = ""
 
     def rested():
         nonlocal shot
         shot = ask(terminal, question)
-        return set(re.findall(r"(\d\S*) \S*B/s", shot)) == {"0"}
+        return set(re.findall(r"(\d\S*) \S*B/s", shot)) == {"0"} and " - " not in shot
 
     until(rested, lambda: f"nothing is written:\n{shot}")
     return shot
