@@ -43,6 +43,7 @@ QUESTIONS = {
     "backup unfence": "",
     "config set": "--topic orders retention.ms=1000",
     "config unset": "--topic orders retention.ms",
+    "doctor": "--benchmark",
     "group alter": "readers --set share.retry.backoff.ms=1000",
     "group copy-offsets": "readers others",
     "group delete": "readers",
