@@ -48,9 +48,7 @@ QUESTIONS = {
     "group copy-offsets": "readers others",
     "group delete": "readers",
     "group delete-offsets": "readers --topic orders",
-    "group pause": "readers",
     "group reset-offsets": "readers --to-latest",
-    "group resume": "readers",
     "group skip": "readers orders-0",
     "key create": "ci --role read",
     "key revoke": "1",
@@ -114,7 +112,9 @@ CASES = [
         for command, arguments in QUESTIONS.items()
     ),
     # These ask only about objects that are costly to set up.
+    Case("group pause", "readers --dry-run"),
     Case("group redeliver", "readers --dry-run"),
+    Case("group resume", "readers --dry-run"),
     Case("link promote", "orders --dry-run"),
     Case("link reattach", "old orders --dry-run"),
     Case("recover", "--lost 2"),

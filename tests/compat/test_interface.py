@@ -18,7 +18,12 @@ pytestmark = pytest.mark.timeout(300)
 CURRENT = Build(REPOSITORY, server_binary(), ctl_binary())
 # Released routes that no longer need a key. A client that sends one gets the same response.
 OPENED = {"route GET /admin/cluster/members needs role read": "route GET /admin/cluster/members needs role none"}
-RELEASED = {OPENED.get(fact, fact) for path in stored.FOLDER.glob("*.txt") for fact in recorded(path)}
+# These released routes required an admin, although the OpenAPI document named an operator.
+CORRECTED = {
+    f"route {route} needs role operator": f"route {route} needs role admin"
+    for route in ("POST /admin/v1/links", "PATCH /admin/v1/links/{link}")
+}
+RELEASED = {(OPENED | CORRECTED).get(fact, fact) for path in stored.FOLDER.glob("*.txt") for fact in recorded(path)}
 OUTPUT = {fact for fact in RELEASED if fact.startswith("output ")}
 
 
