@@ -86,10 +86,10 @@ fn every_changing_command_takes_dry_run_reason_and_yes() {
         for flag in ["dry-run", "reason", "yes"] {
             let has_flag = command.get_arguments().any(|argument| argument.get_long() == Some(flag));
             // The benchmark changes nothing, but it delays clients.
-            let asks = name == "doctor" && flag != "reason";
+            let is_confirmation = name == "doctor" && flag != "reason";
             assert_eq!(
                 has_flag,
-                changes || asks,
+                changes || is_confirmation,
                 "{name} --{flag}: flatten ChangeArgs, or list it in NOT_CHANGING"
             );
         }
