@@ -87,7 +87,7 @@ health.disk_low_percent = 0
 }
 
 impl NodeConfig {
-    /// Whether the node was started with `--dev`. It then is the whole cluster for good, and accepts the topics of any
+    /// Whether the node was started with `--dev`. It then always is the whole cluster, and accepts the topics of any
     /// other cluster.
     pub fn is_development(&self) -> bool {
         self.origins.is_development
