@@ -31,6 +31,13 @@ def top(cluster, *arguments, columns=120, lines=40):
     return Terminal([ctl_binary(), "top", *arguments], environment, columns, lines)
 
 
+def confirm(terminal, *texts):
+    """Confirms the open dialog. It ignores Enter until the plan has arrived."""
+    terminal.wait("> Cancel <", *texts)
+    until(lambda: "fetching the plan" not in terminal.screen(), "the dialog has its plan")
+    terminal.press("Right", "Enter")
+
+
 def create(cluster, topic, partitions=3):
     done = cluster.any_node().ctl("topic", "create", topic, "--partitions", str(partitions), "--replication-factor", "3")
     assert done.returncode == 0, done.stderr
@@ -80,8 +87,7 @@ def test_a_leader_is_moved_only_after_the_plan_and_a_yes(unhurried_cluster, topi
         until(lambda: "Cancel" not in terminal.screen(), "the question is gone")
         assert unhurried_cluster.partitions(topic)[0].leader == heir, "Cancel is what Enter does at first"
         terminal.press("t")
-        terminal.wait("> Cancel <", "leader: node")
-        terminal.press("Right", "Enter")
+        confirm(terminal, "leader: node")
         until(lambda: unhurried_cluster.partitions(topic)[0].leader not in (heir, -1), lambda: f"another leads:\n{told}")
 
 
@@ -167,7 +173,7 @@ def test_a_stuck_group_is_cured_with_keystrokes_alone(unhurried_cluster, topic):
         terminal.press("X")
         terminal.wait("> Cancel <", "chronikctl group skip billing", f"{topic}-0"[-10:])
         assert processed == [b"first"]
-        terminal.press("Right", "Enter")
+        confirm(terminal)
         terminal.wait("The group skips 1 record", "Done.", seconds=60)
         until(lambda: b"last" in processed, "the group continues", 60)
         assert "group.skip" in unhurried_cluster.nodes[0].ctl("audit", "-o", "json").stdout
@@ -187,10 +193,9 @@ def test_a_change_of_a_topic_has_the_preview_and_the_undo_of_its_command(unhurri
         terminal.press("Enter")
         terminal.wait("> Cancel <", "retention.ms")
         assert not is_changed()
-        terminal.press("Right", "Enter")
+        confirm(terminal)
         terminal.wait("U undoes it")
         until(is_changed, "the retention is set")
         terminal.press("U")
-        terminal.wait("> Cancel <", "chronikctl undo")
-        terminal.press("Right", "Enter")
+        confirm(terminal, "chronikctl undo")
         until(lambda: not is_changed(), lambda: f"the change is undone:\n{terminal.screen()}")
