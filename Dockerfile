@@ -1,4 +1,4 @@
-# docker build --tag chronik:2.6.0 .
+# docker build --tag chronik:2.7.0 .
 #
 # deploy/image/build.sh builds the same image without a container engine. Keep the second stage equal to
 # deploy/image/config.json; tests/containers/test_image.py compares the two images.

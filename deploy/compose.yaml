@@ -1,6 +1,6 @@
 # Three nodes on one machine, for development. They have no TLS and no authentication, so ports are published on loopback only.
 #
-#   docker build --tag chronik:2.6.0 .
+#   docker build --tag chronik:2.7.0 .
 #   docker compose --file deploy/compose.yaml up --wait
 #   docker compose --file deploy/compose.yaml exec chronik-1 chronikctl status
 #
@@ -8,7 +8,7 @@
 name: chronik
 
 x-node: &node
-  image: chronik:2.6.0
+  image: chronik:2.7.0
   pull_policy: never
   environment:
     # The number at the end of the host name.
