@@ -117,6 +117,20 @@ def test_the_next_owner_of_a_name_cannot_undelete_the_earlier_records(is_open):
         admin.must("POST", "topics/customers/undelete", {})
 
 
+def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
+    (earlier, _), (later, _) = onboard(admin, "tenant1"), onboard(admin, "tenant2", "admin")
+    grant(admin, "tenant1", "handed-over")
+    for name in ("handed-over", "tenant1.gone"):
+        deleted_topic(earlier, name)
+    admin.must("DELETE", "acls", {"filters": [{"name": "handed-over"}]})
+    grant(admin, "tenant2", "handed-over")
+    for path in ("journal?object=handed-over", "why/topic%20handed-over", "audit?object=handed-over"):
+        assert "delete" in admin.send("GET", path).text
+        response = later.send("GET", path)
+        assert response.status == 200 and "delete" not in response.text and "create" not in response.text, response.text
+    assert "deleted" in earlier.send("GET", "journal?object=tenant1.gone").text
+
+
 def test_a_user_ends_with_its_keys_and_rights_and_undo_restores_only_the_acls(admin):
     team, _ = onboard(admin, "agency")
     grant(admin, "agency", "public.payroll", operation="read", permission="deny")

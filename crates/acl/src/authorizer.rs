@@ -109,6 +109,13 @@ impl Authorizer {
         }
     }
 
+    /// Keeps only the rights that exist both with and without a binding.
+    pub fn withdraw(&mut self, binding: &Binding) {
+        self.set(binding, binding.permission == Permission::Deny);
+        // With `allow_everyone_if_no_acl_found`, the resource must not become open. No client has this principal.
+        self.set(&Binding { principal: String::new(), ..binding.clone() }, true);
+    }
+
     /// Whether `who` may do `operation` with the resource `name`.
     pub fn may(&self, who: &Who<'_>, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
         self.rules(who, resource_type, Names::One(name)).permit(operation)

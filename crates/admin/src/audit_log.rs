@@ -8,6 +8,7 @@ use chronik_status::select::MAX_LIMIT;
 use serde::Deserialize;
 
 use crate::api_error::ApiError;
+use crate::bound::earlier_objects::history_view;
 use crate::bound::history;
 use crate::call::Call;
 use crate::filter;
@@ -51,7 +52,12 @@ pub(super) fn routes() -> Vec<Route> {
 async fn audit(call: Call, (): ()) -> Result<AuditPage, ApiError> {
     let wanted: Wanted = filter::read(&call)?;
     let (limit, since_ms, until_ms) = (wanted.limit(), wanted.since_ms, wanted.until_ms);
-    let view = call.caller.view.clone();
+    // A forwarded request gets only the entries that are not recorded yet, and the requesting node filters them too.
+    let view = if call.is_forwarded {
+        call.caller.view.clone()
+    } else {
+        history_view(&call, since_ms, until_ms).await
+    };
     let visible = |entry| with_hazards(history::into_visible(view.as_ref(), entry)?);
     if call.is_forwarded {
         let waiting = call.history.recorder.waiting(usize::MAX);
@@ -60,6 +66,8 @@ async fn audit(call: Call, (): ()) -> Result<AuditPage, ApiError> {
     }
     let gathered = gather::<AuditPage>(&call, Outgoing::of(&call)).await;
     let waiting = gathered.responses.into_iter().flat_map(|(_, log)| log.entries);
+    let waiting = waiting
+        .filter(|it| history::visible(view.as_ref(), &Entry::Change(it.entry.clone().into())).is_some());
     let its_view = view.clone();
     let fits = Box::new(move |entry: &Entry| {
         matches!(entry, Entry::Change(change) if wanted.matches(change))

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use chronik_acl::{Authorizer, Binding, Permission, ResourceType};
+use chronik_acl::{Authorizer, Binding, ResourceType};
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -87,9 +87,7 @@ impl MetadataImage {
             let resource = &binding.resource;
             let applies = resource.kind == ResourceType::Cluster || resource.covers(&deleted.topic.name);
             if applies && *serial >= deleted.serial {
-                authorizer.set(binding, binding.permission == Permission::Deny);
-                // With `allow_everyone_if_no_acl_found`, the resource must not become open. No client has this principal.
-                authorizer.set(&Binding { principal: String::new(), ..binding.clone() }, true);
+                authorizer.withdraw(binding);
             }
         }
         authorizer

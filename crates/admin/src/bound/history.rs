@@ -25,6 +25,7 @@ use chronik_node::base::errors::ServiceError;
 /// Returns the part of an entry that a caller with this view may see. An unbound caller has no view.
 pub(crate) fn visible<'a>(view: Option<&AclView>, entry: &'a Entry) -> Option<Cow<'a, Entry>> {
     let Some(view) = view else { return Some(Cow::Borrowed(entry)) };
+    let view = &view.at(entry.at_ms());
     Some(Cow::Owned(match entry {
         Entry::Event(original) => Entry::Event(Event { by: None, ..event(view, original)? }),
         Entry::Change(original) => Entry::Change(change(view, original)?),

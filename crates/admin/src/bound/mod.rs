@@ -6,6 +6,7 @@
 //!
 //! Must never: let a response or a denial depend on whether a hidden resource exists.
 
+pub(crate) mod earlier_objects;
 pub(crate) mod groups;
 pub(crate) mod guard;
 pub(crate) mod history;

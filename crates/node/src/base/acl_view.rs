@@ -1,5 +1,6 @@
 //! The ACLs that limit a caller who is bound to a Kafka principal.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
 
@@ -22,7 +23,13 @@ pub struct AclView {
     address: IpAddr,
     /// The address in the form that ACLs have.
     host: Arc<str>,
+    earlier_objects: Arc<EarlierObjects>,
+    /// The time of the entry that is examined; `None` for the present.
+    at_ms: Option<i64>,
 }
+
+/// The names that belonged to a topic or group which the caller could not see, each with the time of that deletion.
+pub type EarlierObjects = BTreeMap<ResourceType, BTreeMap<String, i64>>;
 
 /// Compares equal for views of the same principal, address and ACLs. It does not keep the ACLs in memory.
 #[derive(Clone)]
@@ -45,7 +52,21 @@ impl AclView {
             team_keys: Arc::default(),
             address,
             host,
+            earlier_objects: Arc::default(),
+            at_ms: None,
         }
+    }
+
+    /// Lets [`Self::at`] hide these objects.
+    #[must_use]
+    pub fn with_earlier_objects(self, objects: EarlierObjects) -> Self {
+        Self { earlier_objects: Arc::new(objects), ..self }
+    }
+
+    /// The view for an entry of the history, in which a name stands for the object that had it at that time.
+    #[must_use]
+    pub fn at(&self, at_ms: i64) -> Self {
+        Self { at_ms: Some(at_ms), ..self.clone() }
     }
 
     /// Lets the view recognise the other keys of its principal.
@@ -89,7 +110,9 @@ impl AclView {
 
     /// Whether the ACLs allow the operation.
     pub fn may(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
-        self.authorizer.may(&self.who(), operation, kind, name)
+        let deleted_ms = || self.earlier_objects.get(&kind)?.get(name).copied();
+        let is_earlier = self.at_ms.is_some_and(|at_ms| deleted_ms().is_some_and(|it| at_ms <= it));
+        !is_earlier && self.authorizer.may(&self.who(), operation, kind, name)
     }
 
     /// Whether the ACLs allow the operation on the cluster.

@@ -24,6 +24,7 @@ use crate::api_error::ApiError;
 use crate::audit::{Audited, ChangeCall, first_values, new_value};
 use crate::auth::allow;
 use crate::body::read;
+use crate::bound::earlier_objects::history_view;
 use crate::bound::history;
 use crate::call::Call;
 use crate::forward::{self, Outgoing};
@@ -92,7 +93,7 @@ fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
 async fn find(call: &Call, id: &str) -> Result<Change, ApiError> {
     let principal = &call.principal;
     let (id, key_id, is_admin) = (id.to_owned(), principal.key_id.clone(), principal.role == Role::Admin);
-    let view = call.caller.view.clone();
+    let view = history_view(call, None, None).await;
     let fits = move |entry: &Entry| {
         let Entry::Change(change) = entry else { return false };
         change.id == id
