@@ -98,6 +98,21 @@ def test_members_that_time_out_are_events_with_every_protocol_and_one_that_leave
         assert "member_evicted" in run(one, "why", "group", slow)
 
 
+def test_after_an_outage_the_events_have_the_start_and_blame_no_heartbeats(topic):
+    with clusters.Cluster(1, settings=SETTINGS) as cluster:
+        (node,) = cluster.nodes
+        with connected(node.address, topic) as c:
+            group = c.name()
+            joined = c.succeed("JoinGroup", 3, **join_fields(group, c.topic(1), session_timeout_ms=5000))
+            member = {"member_id": joined["member_id"]}
+            c.succeed("SyncGroup", 2, group_id=group, generation_id=joined["generation_id"], **member, assignments=[])
+        until(lambda: "created" in run(cluster, "events"), "the history is recorded", SECONDS)
+        node.stop()
+        cluster.start()
+        assert "1 did not return after a restart" in wait_event(cluster, "member_evicted", group)["message"]
+        until(lambda: "node 1 is up" in run(cluster, "events", "--kind", "node_up"), "the start is an event", SECONDS)
+
+
 def test_a_jump_names_its_group_and_the_skipped_offsets_and_a_reset_is_none(one, topic):
     fill(one, topic)
     latest, earliest, reset = (f"{topic}-{name}" for name in ("latest", "earliest", "reset"))

@@ -111,6 +111,7 @@ def test_a_rolling_restart_changes_a_value_and_a_removal_needs_a_confirmation():
 
         reconfigure(cluster, second, {"log_retention_ms": month})
         until(lambda: in_force(first)["log_retention_ms"] == str(month), "all nodes set it", SECONDS)
+        until(lambda: f"log_retention_ms -1 → {month}" in first.ctl("events").stdout, "the change is an event", SECONDS)
         reconfigure(cluster, second, {})
         reconfigure(cluster, first, {})
         wait_finding(first, "policy_unconfirmed", ["log_retention_ms"])

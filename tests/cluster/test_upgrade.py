@@ -59,6 +59,9 @@ def test_what_is_new_waits_until_the_last_node_is_upgraded(topic):
             until(lambda: levels(cluster) == [NEWEST] * 3, lambda: f"the cluster goes up by itself, and is at {levels(cluster)}")
             until(lambda: cluster.nodes[0].ctl(*NEW_COMMAND).returncode == 0, "the new command succeeds")
 
+            risen = f"the feature level has risen from {PREVIOUS} to {NEWEST}"
+            until(lambda: risen in cluster.nodes[0].ctl("events").stdout, "the new level is an event")
+
             # There is no way back to a version that does not know the level.
             node = cluster.nodes[0]
             node.stop()

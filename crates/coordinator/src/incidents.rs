@@ -35,6 +35,8 @@ pub struct Eviction {
 pub enum EvictionCause {
     /// The member sent no heartbeat.
     Session,
+    /// It has sent no request since the coordinator loaded the group, so it may have left while there was none.
+    Absent,
     /// It did not rejoin, or did not give up its partitions.
     Rebalance,
     /// It left, and gave `max.poll.interval.ms` as its reason.

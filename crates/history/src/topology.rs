@@ -73,10 +73,7 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     let mut observations = Vec::new();
     nodes(before, after, &mut observations);
     operations(before, after, &mut observations);
-    for change in after.image.access_changes_since(&before.image) {
-        let message = format!("the cluster's policy has changed: {change}");
-        observations.push(observation(EventKind::AccessChanged, Object::AllNodes, message));
-    }
+    settings(&before.image, &after.image, &mut observations);
     for topic in changed_topics(before, after) {
         let old = before.image.topic_by_id(&topic.id).filter(|old| !Arc::ptr_eq(old, topic));
         for (index, partition) in (0..).zip(&topic.partitions) {
@@ -105,6 +102,20 @@ pub fn differences(before: &TopologySnapshot, after: &TopologySnapshot, lost: &m
     }
     lost.retain(|group, _| after.image.partition_of_group(*group).is_some());
     observations
+}
+
+fn settings(before: &MetadataImage, after: &MetadataImage, observations: &mut Vec<Observation>) {
+    let access = after.access_changes_since(before).into_iter().map(|it| (EventKind::AccessChanged, it));
+    let defaults = after.default_changes_since(before).into_iter().map(|it| (EventKind::Other, it));
+    for (kind, change) in access.chain(defaults) {
+        let message = format!("the cluster's policy has changed: {change}");
+        observations.push(observation(kind, Object::AllNodes, message));
+    }
+    // A new cluster has no brokers when it gets its first level.
+    if after.level() > before.level() && !before.brokers().is_empty() {
+        let message = format!("the feature level has risen from {} to {}", before.level(), after.level());
+        observations.push(observation(EventKind::Other, Object::Cluster, message));
+    }
 }
 
 /// The topics whose metadata or leaderships may differ between two snapshots, in order of name.

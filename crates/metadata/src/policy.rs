@@ -207,6 +207,18 @@ impl MetadataImage {
 
     /// Describes each change of the settings on access since an earlier image: `acl.enabled true → false`.
     pub fn access_changes_since(&self, earlier: &Self) -> Vec<String> {
+        use Setting::{AclEnabled, AllowEveryone, RequiredLogins, SuperUsers};
+        self.policy_changes_since(earlier, &[AclEnabled, SuperUsers, AllowEveryone, RequiredLogins])
+    }
+
+    /// Describes each change of the default retention and replication since an earlier image.
+    pub fn default_changes_since(&self, earlier: &Self) -> Vec<String> {
+        use Setting::{MinInsyncReplicas, OffsetsRetention, ReplicationFactor, RetentionBytes, RetentionMs};
+        let settings = [RetentionMs, RetentionBytes, OffsetsRetention, ReplicationFactor, MinInsyncReplicas];
+        self.policy_changes_since(earlier, &settings)
+    }
+
+    fn policy_changes_since(&self, earlier: &Self, settings: &[Setting]) -> Vec<String> {
         if Arc::ptr_eq(&self.policy, &earlier.policy) || !earlier.policy.has_begun {
             return Vec::new();
         }
@@ -215,9 +227,7 @@ impl MetadataImage {
             let (old, new) = (before.value(setting)?, after.value(setting)?);
             (old != new).then(|| format!("{} {old} → {new}", setting.name()))
         };
-        let settings =
-            [Setting::AclEnabled, Setting::SuperUsers, Setting::AllowEveryone, Setting::RequiredLogins];
-        settings.into_iter().filter_map(change).collect()
+        settings.iter().copied().filter_map(change).collect()
     }
 
     /// Whether a majority has shared the store. A clone must not be led to the store of its original.

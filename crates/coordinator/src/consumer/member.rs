@@ -98,6 +98,8 @@ pub struct Member<T = Partition, P = Profile> {
     /// Its part of the target assignment.
     pub target: BTreeSet<T>,
     pub(crate) session_deadline: u64,
+    /// Whether its session began when the group was loaded, and it has not renewed it since.
+    pub(crate) is_loaded: bool,
     /// When the member is removed unless it has given up `revoking`, or has rejoined or synchronised.
     pub(crate) rebalance_deadline: Option<u64>,
     pub(crate) delivery: Delivery,
@@ -132,7 +134,13 @@ impl<T: Ord, P> Member<T, P> {
 
     /// The timeout that has expired, once the [deadline](Self::deadline) has passed.
     pub(crate) fn expired_timeout(&self, now_ms: u64) -> EvictionCause {
-        if self.session_deadline <= now_ms { EvictionCause::Session } else { EvictionCause::Rebalance }
+        if self.is_loaded {
+            EvictionCause::Absent
+        } else if self.session_deadline <= now_ms {
+            EvictionCause::Session
+        } else {
+            EvictionCause::Rebalance
+        }
     }
 
     pub(crate) fn deadline(&self) -> u64 {

@@ -232,7 +232,7 @@ impl ConsumerGroup {
             expired.map(|it| (it.id.clone(), it.expired_timeout(now.monotonic_ms))).collect();
         let mut evictions = Vec::new();
         for (id, cause) in expired {
-            let timeout = if cause == EvictionCause::Session { "session" } else { "rebalance" };
+            let timeout = if cause == EvictionCause::Rebalance { "rebalance" } else { "session" };
             tracing::info!(group = ?self.id, member = ?id, "{timeout} timeout expired; removing the member");
             evictions.extend(self.eviction(&id, cause));
             self.remove_member(&id, now);
@@ -252,7 +252,7 @@ impl ConsumerGroup {
         let Some(member) = self.members.get_mut(id) else { return };
         let classic = member.profile.classic.as_ref().map(|classic| classic.session_timeout_ms);
         let timeout = classic.unwrap_or(env.settings.session_timeout_ms);
-        member.session_deadline = env.now.after(timeout);
+        (member.session_deadline, member.is_loaded) = (env.now.after(timeout), false);
         let deadline = member.deadline();
         self.wake_at = Some(self.wake_at.map_or(deadline, |at| at.min(deadline)));
     }

@@ -119,6 +119,7 @@ impl ConsumerGroup {
                 ConsumerKey::Profile(id) => {
                     group.insert(restore_member(id, value, stored)?);
                     group.restart_session(id, env);
+                    group.members.entry(id.clone()).and_modify(|member| member.is_loaded = true);
                 }
                 ConsumerKey::Target(_) | ConsumerKey::Assignment(_) | ConsumerKey::Streams(_) => {}
             }

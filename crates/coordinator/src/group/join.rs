@@ -190,6 +190,7 @@ impl Group {
             awaiting_join: Some(join.ticket),
             awaiting_sync: None,
             is_new: true,
+            is_loaded: false,
             session_deadline: None,
         });
         // A new member cannot send heartbeats before it knows its id. If its client went away, it would take part in

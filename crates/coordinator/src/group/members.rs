@@ -60,6 +60,8 @@ pub struct Member {
     pub awaiting_sync: Option<Ticket>,
     /// Whether the member has not completed its first join yet. Until then it cannot send heartbeats.
     pub is_new: bool,
+    /// Whether its session began when the group was loaded, and it has not renewed it since.
+    pub is_loaded: bool,
     /// When the member is taken for dead, in milliseconds of the coordinator's clock.
     pub session_deadline: Option<u64>,
 }
@@ -289,7 +291,14 @@ impl Members {
     /// Sets or clears the time at which the member is taken for dead.
     pub fn set_session_deadline(&mut self, id: &StrBytes, deadline: Option<u64>) {
         if let Some(member) = self.by_id.get_mut(id) {
-            member.session_deadline = deadline;
+            (member.session_deadline, member.is_loaded) = (deadline, false);
+        }
+    }
+
+    /// Records that the member's session has begun with the loading of the group.
+    pub fn mark_loaded(&mut self, id: &StrBytes) {
+        if let Some(member) = self.by_id.get_mut(id) {
+            member.is_loaded = true;
         }
     }
 

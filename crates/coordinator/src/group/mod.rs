@@ -297,9 +297,11 @@ impl Group {
                 awaiting_join: None,
                 awaiting_sync: None,
                 is_new: false,
+                is_loaded: false,
                 session_deadline: None,
             });
             group.restart_session(&id, now);
+            group.members.mark_loaded(&id);
         }
         if let Some(leader) = stored.leader {
             group.members.restore_leader(leader);

@@ -82,6 +82,8 @@ impl Group {
     /// Describes the eviction of a member; `None` if there is no such member.
     pub(crate) fn eviction(&self, id: &StrBytes, cause: EvictionCause) -> Option<Eviction> {
         let member = self.members.get(id)?;
+        let cause =
+            if member.is_loaded && cause != EvictionCause::Poll { EvictionCause::Absent } else { cause };
         Some(Eviction { client_id: member.client_id.clone(), host: member.client_host.clone(), cause })
     }
 

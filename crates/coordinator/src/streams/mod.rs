@@ -199,7 +199,7 @@ impl StreamsGroup {
 
     fn restart_session(&mut self, id: &StrBytes, env: &Environment<'_>) {
         let Some(member) = self.members.get_mut(id) else { return };
-        member.session_deadline = env.now.after(env.settings.session_timeout_ms);
+        (member.session_deadline, member.is_loaded) = (env.now.after(env.settings.session_timeout_ms), false);
         self.wake_at = self.wake_at.into_iter().chain([member.deadline()]).min();
     }
 

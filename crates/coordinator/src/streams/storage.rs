@@ -115,6 +115,7 @@ impl StreamsGroup {
             group.target_tasks += member.target.len();
             group.insert(member);
             group.restart_session(id, env);
+            group.members.entry(id.clone()).and_modify(|member| member.is_loaded = true);
         }
         // Members must not mistake it for an epoch of the previous coordinator.
         group.endpoint_epoch = (env.now.unix_ms & i64::from(i32::MAX)) as i32;

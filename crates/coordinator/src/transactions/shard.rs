@@ -32,6 +32,8 @@ use crate::{Logged, StateLog};
 const TICK: Duration = Duration::from_secs(1);
 /// The longest interval between checks for expired ids.
 const EXPIRY_CHECK: Duration = Duration::from_hours(1);
+/// The first check of a leader comes sooner, so that ids also expire while leaders change often.
+const FIRST_EXPIRY_CHECK: Duration = Duration::from_mins(5);
 
 /// The coordinator of one partition.
 pub struct Shard<C> {
@@ -235,8 +237,10 @@ impl<C: Cluster> Shard<C> {
     }
 
     async fn forget_expired(&self) -> Result<Infallible, ResponseError> {
+        let interval = (self.id_expiration / 10).clamp(TICK, EXPIRY_CHECK);
+        let mut pause = interval.min(FIRST_EXPIRY_CHECK);
         loop {
-            sleep((self.id_expiration / 10).clamp(TICK, EXPIRY_CHECK)).await;
+            sleep(std::mem::replace(&mut pause, interval)).await;
             let last_use = expiry_ms().saturating_sub(self.id_expiration.as_millis() as i64);
             self.with(|ledger| ledger.forget_expired(last_use, now_ms()))?;
             self.changed.notify_one();

@@ -7,6 +7,7 @@
 //! Must never: keep a change waiting until its entry is in the topic.
 
 mod reading;
+mod starting;
 mod watching;
 
 use std::collections::{BTreeMap, HashSet};
@@ -106,6 +107,7 @@ pub fn start_tasks(history: &Arc<History>) {
     let tasks = &history.context.tasks;
     tasks.spawn("cluster events", history, watching::watch_the_cluster);
     tasks.spawn("history", history, record);
+    tasks.spawn("start events", history, starting::record_start);
     tasks.spawn("repair events", history, record_automation);
     tasks.spawn("purge events", history, record_early_purges);
 }

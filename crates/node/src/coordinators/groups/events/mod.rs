@@ -120,6 +120,7 @@ impl GroupWatcher {
     fn note_eviction(&self, group: &str, Eviction { client_id, host, cause }: &Eviction) {
         let cause = match cause {
             EvictionCause::Session => "sent no heartbeat within the session timeout",
+            EvictionCause::Absent => "did not return after a restart or a change of the coordinator",
             EvictionCause::Rebalance => "did not complete a rebalance in time",
             EvictionCause::Poll => "exceeded max.poll.interval.ms",
         };
