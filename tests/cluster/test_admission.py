@@ -1,5 +1,6 @@
 """The members decide who joins: a stray node gets nothing, and a first seed node with a new disk finds its cluster."""
 
+import json
 import shutil
 
 import cluster as clusters
@@ -53,6 +54,13 @@ def test_a_node_with_seeds_joins_a_closed_cluster_once_it_is_invited():
             cluster.invite(second)
             cluster.join(second)
         until(lambda: not finding(cluster.node(1), "join_rejected"), "the finding ends")
+
+
+@pytest.mark.parametrize(("node_class", "value"), [(SeededNode, "true"), (ClosedSeededNode, "false")])
+def test_config_view_shows_whether_any_node_may_join(node_class, value):
+    with clusters.Cluster(1, node_class) as cluster:
+        entries = json.loads(cluster.node(1).ctl("config", "view", "1", "-o", "json").stdout)["entries"]
+        assert [it["value"] for it in entries if it["name"] == "auto_join"] == [value]
 
 
 def test_a_first_seed_node_with_a_new_disk_rejoins_or_is_not_healthy():

@@ -19,7 +19,7 @@ from terminal import Terminal
 PRESS_TAB = """
 source <(chronikctl completions bash)
 COMP_WORDS=("$@" ""); COMP_CWORD=$#; COMP_TYPE=9
-_clap_complete_chronikctl chronikctl "" "${!#}"
+_chronikctl chronikctl "" "${!#}"
 printf '%s\\n' "${COMPREPLY[@]}"
 """
 
@@ -129,3 +129,9 @@ def test_tab_and_enter_run_nothing_that_somebody_called_a_group(cluster, topic, 
         until(lambda: "Coordinator:" in run(f"{describe}-g", "Tab"), lambda: f"Tab completes a name:\n{terminal.screen()}")
         run(f"{describe}-h", "Tab")
         assert not (tmp_path / "harmed").exists(), terminal.screen()
+
+
+def test_bash_completes_a_value_after_an_equals_sign(cluster, topic):
+    node = cluster.any_node()
+    assert node.ctl("topic", "create", topic).returncode == 0
+    assert topic in offered(node, "partition", "list", "--topic", "=")

@@ -86,6 +86,8 @@ def test_the_check_names_the_files_of_another_host_and_changes_nothing(run, tmp_
     install(ELSEWHERE)
     mistake = f"these are the files of node 2 on {ELSEWHERE}, but this machine is {here}, the host of node 1"
     assert mistake in check(2) and mistake in run(server_binary(), "start", "--config", config, status=1)
+    config.write_text(config.read_text().replace(here, "192.0.2.77"))
+    assert "It is unknown whether node 2 can work" in check(10)
     install(here)
     assert check(0).startswith("The files of node 1 are valid") and "warning" not in check(0)
     for name in ("server.pem", "server.key"):

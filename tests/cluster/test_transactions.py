@@ -216,3 +216,23 @@ def test_transactions_are_whole_through_kills_cuts_and_pauses(java, topic):
                 cluster.start()
                 cluster.wait_in_sync(topic)
         print(f"After {count} faults:\n{load.judge()}")
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_no_producer_waits_for_a_timeout_while_nodes_are_killed_in_turn(java, topic):
+    """The timeouts of the clients' requests and sessions are 30 s or more."""
+    with clusters.Cluster(3) as cluster:
+        checker.create(cluster, topic, PARTITIONS)
+        with Load(cluster, java, topic) as load:
+            for node in itertools.islice(itertools.cycle(cluster.nodes), int(os.environ.get("CHRONIK_KILL_ROUNDS", 15))):
+                load.goes_on()
+                node.kill()
+                # In half of the rounds, the node is back before the clients have noticed.
+                if random.random() < 0.5:
+                    load.goes_on()
+                cluster.start()
+                cluster.wait_in_sync(topic)
+            load.goes_on()
+        print(f"Longest pauses of Java and librdkafka in turn: {[round(it, 1) for it in load.longest_pauses]} s\n{load.judge()}")
+        assert max(load.longest_pauses) < 30

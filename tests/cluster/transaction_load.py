@@ -11,6 +11,7 @@ import json
 import random
 import subprocess
 import threading
+import time
 
 import transactional
 from confluent_kafka import KafkaException
@@ -20,7 +21,7 @@ from waiting import until
 
 PARTITIONS = 6
 SECONDS = 150  # for all clients to get over a failure: more than one of their calls may take
-# librdkafka 2.16 waits in vain to send offsets to a group's coordinator that has left the list of brokers, and then cannot even be
+# librdkafka 2.17 waits in vain to send offsets to a group's coordinator that has left the list of brokers, and then cannot even be
 # destroyed. So it is killed after so many seconds in that call. If it was only slow, that is one more aborted transaction.
 STUCK = 3
 # How transactions end, and how often. After the last two the producer is dropped, and the next one of its name has to clear up.
@@ -39,6 +40,8 @@ class Load:
         self.history, self.failures, self.last_read = [], [], []
         self.numbers = itertools.count(1)  # of transactions and values alike, so that a higher one is a later one
         self.made = [0] * len(self.producers)
+        # For each producer, when it last ended a transaction, and the longest time between two of them, in seconds.
+        self.ended_at, self.longest_pauses = {}, [0.0] * len(self.producers)
         # The highest value that each reader has got of each producer.
         self.newest = {(reader, str(index)): 0 for reader in self.readers for index in range(len(self.producers))}
         self.ending, self.given_up = threading.Event(), threading.Event()
@@ -108,6 +111,9 @@ class Load:
         finally:
             self._note("transaction", producer=str(index), id=number, writes=writes, offsets=offsets, reads=reads, outcome=outcome)
             self.made[index] += 1
+            now = time.monotonic()
+            self.longest_pauses[index] = max(self.longest_pauses[index], now - self.ended_at.get(index, now))
+            self.ended_at[index] = now
         return "leave" not in end
 
     def _read(self, name):

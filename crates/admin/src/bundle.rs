@@ -79,7 +79,7 @@ async fn debug_bundle(server: &Server) -> DebugBundle {
         health: server.status.health(),
         status: server.status.status(),
         members: server.status.members(),
-        config: server.context.live_config.get().view(),
+        config: server.context.config_view(),
         operations,
         storage,
         audit: changes.entries.into_iter().filter_map(Entry::into_change).rev().collect(),

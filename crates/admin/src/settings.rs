@@ -18,7 +18,7 @@ pub(super) fn routes() -> Vec<Route> {
         // Only the node itself knows its configuration.
         Route::json(&NODE_CONFIG).raw(async |call, Name(id), _| {
             let response = forward::to_node(&call, &id, Outgoing::of(&call)).await?;
-            Ok(response.unwrap_or_else(|| Json(call.context.live_config.get().view()).into_response()))
+            Ok(response.unwrap_or_else(|| Json(call.context.config_view()).into_response()))
         }),
         Route::read(&LIST_SETTINGS, async |call, ()| Ok(node_settings::list(&call.context))),
         Route::change(&ALTER_SETTINGS, alter),

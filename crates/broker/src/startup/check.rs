@@ -2,6 +2,7 @@
 //!
 //! Must never: create or lock a file, or open a port. The node may be running.
 
+use std::collections::BTreeSet;
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -22,31 +23,34 @@ use super::port_tls::PortTls;
 pub enum Mistake {
     /// The node cannot work.
     Error(String),
-    /// It can work only in some networks.
+    /// The check cannot tell whether it will work.
+    Uncertain(String),
+    /// It works, but some of its clients may not.
     Warning(String),
 }
 
 /// Checks the host, the certificates and the directories of a configuration.
 pub async fn check_files(config: &NodeConfig) -> Vec<Mistake> {
-    let host = check_host(config).await;
+    // A node that has run here has shown that its address leads to this machine.
+    let host = check_host(config).await.filter(|it| matches!(it, Mistake::Error(_)) || !has_run(config));
     let mut mistakes = Vec::from_iter(host);
     match PortTls::open(config) {
         Ok(tls) => mistakes.extend(check_certificates(config, &tls)),
         Err(error) => mistakes.push(Mistake::Error(error.to_string())),
     }
-    let mut errors =
-        Vec::from_iter(data_dir(config).identity(config.node_id).err().map(|error| error.to_string()));
-    errors.extend([&config.data_dir, &config.wal_dir].into_iter().find_map(|dir| check_directory(dir)));
-    mistakes.extend(errors.into_iter().map(Mistake::Error));
+    let unusable = [&config.data_dir, &config.wal_dir].into_iter().find_map(|dir| check_directory(dir));
+    let foreign = || data_dir(config).identity(config.node_id).err().map(|error| error.to_string());
+    mistakes.extend(unusable.or_else(foreign).map(Mistake::Error));
     mistakes
 }
 
 /// Checks that the configuration is for this machine, unless its node has run here before.
 pub async fn check_first_start(config: &NodeConfig) -> Option<Mistake> {
-    if data_dir(config).identity(config.node_id).is_ok_and(|identity| identity.is_some()) {
-        return None;
-    }
-    check_host(config).await
+    if has_run(config) { None } else { check_host(config).await }
+}
+
+fn has_run(config: &NodeConfig) -> bool {
+    data_dir(config).identity(config.node_id).is_ok_and(|identity| identity.is_some())
 }
 
 fn data_dir(config: &NodeConfig) -> DataDir {
@@ -70,7 +74,7 @@ async fn check_host(config: &NodeConfig) -> Option<Mistake> {
             peer.id,
             host = peer.raft.host
         )),
-        None => Mistake::Warning(format!(
+        None => Mistake::Uncertain(format!(
             "these are the files of node {id} on {}, which does not resolve to an address of this machine; unless NAT or a proxy leads from there to here, correct the name's address, or install this host's own files",
             own.host
         )),
@@ -115,14 +119,18 @@ fn check_key_owners(config: &NodeConfig, tls: &PortTls) -> Option<Mistake> {
     const READABLE_BY_OTHERS: u32 = 0o044;
     let Ok(user @ 1..) = config.data_dir.metadata().map(|dir| dir.uid()) else { return None };
     let for_clients = tls.listeners.iter().flat_map(|(it, _)| &it.tls).chain(&config.admin_tls);
-    let mut keys = for_clients.map(|it| &it.key_file).chain(config.node_tls.iter().map(|it| &it.key_file));
-    let key = keys
-        .find(|key| key.metadata().is_ok_and(|it| it.uid() != user && it.mode() & READABLE_BY_OTHERS == 0))?;
-    Some(Mistake::Warning(format!(
-        "the owner of {} cannot read {}; give the node's user access to that file",
-        config.data_dir.display(),
-        key.display()
-    )))
+    let keys = for_clients.map(|it| &it.key_file).chain(config.node_tls.iter().map(|it| &it.key_file));
+    let unreadable: BTreeSet<_> = keys
+        .filter(|key| key.metadata().is_ok_and(|it| it.uid() != user && it.mode() & READABLE_BY_OTHERS == 0))
+        .map(|key| key.display().to_string())
+        .collect();
+    (!unreadable.is_empty()).then(|| {
+        Mistake::Uncertain(format!(
+            "the owner of {} cannot read {}; give the node's user access",
+            config.data_dir.display(),
+            Vec::from_iter(unreadable).join(", ")
+        ))
+    })
 }
 
 /// The node creates a missing directory in the nearest one that exists.

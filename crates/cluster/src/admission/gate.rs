@@ -140,7 +140,8 @@ impl Gate {
         {
             let at = known.map_or_default(|b| format!(" at {}", b.endpoints.raft));
             return Err(format!(
-                "node {id} is running{at} with another data directory: stop it first, or give this node another node_id"
+                "node {id} is running{at} with another data directory: a further node needs its own node_id and \
+                 files; only to replace node {id}, stop it first"
             ));
         }
         Ok(())

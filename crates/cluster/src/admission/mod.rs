@@ -39,6 +39,7 @@ use chronik_util::HostPort;
 use gate::{Gate, JoiningNode};
 
 pub use contacts::Contacts;
+pub use uninvited::config_view;
 
 /// How long a registration may wait for a metadata leader before the joining node is asked to retry.
 const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,7 +2,8 @@
 //!
 //! Must never: depend on anything that the joining node states.
 
-use chronik_config::{NodeConfig, settings};
+use chronik_config::policy::Setting;
+use chronik_config::{ConfigView, NodeConfig, settings};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::transport::hello::InitialVoter;
 
@@ -30,6 +31,21 @@ pub(super) fn check(
     } else {
         Ok(())
     }
+}
+
+/// The configuration of the member `me` as `config view` shows it. The default of `auto_join` depends on the cluster.
+pub fn config_view(
+    config: &NodeConfig,
+    image: &MetadataImage,
+    founders: &[InitialVoter],
+    me: BrokerId,
+) -> ConfigView {
+    let mut view = config.view();
+    let is_open = check(config, image, is_formed_from_seeds(image, founders, me)).is_ok();
+    for entry in view.entries.iter_mut().filter(|entry| entry.name == Setting::AutoJoin.name()) {
+        entry.value = Some(is_open.to_string());
+    }
+    view
 }
 
 /// Listeners are not inherited, so a login on any member counts.

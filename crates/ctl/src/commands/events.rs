@@ -114,7 +114,8 @@ impl EventsArgs {
         }
         let mut closed = pin!(stdout::closed());
         let mut stream = client.events(Some(last));
-        let mut lost = false;
+        // The end of a connection is no outage if the next one succeeds.
+        let mut failures = 0_u32;
         loop {
             let item = tokio::select! {
                 item = stream.next() => item,
@@ -135,12 +136,12 @@ impl EventsArgs {
                     }
                 }
                 Some(StreamEvent::Item(EventItem::Event(_))) => {}
-                Some(StreamEvent::Connected { .. }) => lost = false,
+                Some(StreamEvent::Connected { .. }) => failures = 0,
                 Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
-                    if !lost {
+                    failures = failures.saturating_add(1);
+                    if failures == 2 {
                         console.note(&format!("No update: {error}"));
                     }
-                    lost = true;
                 }
                 Some(StreamEvent::Lost { error, .. }) => return Err(error.into()),
                 None => return Err(CommandError::Usage("there is no node to connect to".into())),

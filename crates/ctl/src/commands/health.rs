@@ -98,7 +98,8 @@ impl HealthArgs {
                 Some(StreamEvent::Connected { .. } | StreamEvent::Item(WatchItem::Past(_))) => None,
                 Some(StreamEvent::Lost { error, .. }) if error.is_passing() => {
                     if errors.is_empty() || (error.is_starting() && !errors.contains(&error)) {
-                        console.note(&format!("No update: {error}"));
+                        let cause = if self.wait { error.cause() } else { error.to_string() };
+                        console.note(&format!("No update: {cause}"));
                         errors.insert(0, error);
                         errors.truncate(MAX_REMEMBERED_ERRORS);
                     }
@@ -133,8 +134,13 @@ fn report(health: &HealthReport, call: &Call<'_>) -> Result<Report, CommandError
 
 fn update(health: &HealthReport, call: &Call<'_>) -> Result<String, CommandError> {
     let next = |words: &str| call.command(words);
+    // The reader is already running that command.
+    let mut shown = health.clone();
+    for finding in &mut shown.findings {
+        finding.next.take_if(|words| words == "health");
+    }
     let output = if call.common.output == Output::Name { Output::Table } else { call.common.output };
-    Ok(present(output, "Health", health, |width| render(health, now_ms(), next, width), Vec::new)?.text)
+    Ok(present(output, "Health", health, |width| render(&shown, now_ms(), next, width), Vec::new)?.text)
 }
 
 fn exit_code(health: &HealthReport) -> u8 {

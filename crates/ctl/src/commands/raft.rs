@@ -86,7 +86,11 @@ impl ListArgs {
         }
         let down = down_nodes(&client, call).await?;
         let exit_code = truncation::check_names(call, groups.groups.len(), groups.total);
-        call.warn_if_stale(&client);
+        if client.was_stale() && groups.groups.is_empty() {
+            call.note("No node has a quorum, and only leaders report Raft groups. partition describe shows the last known replicas.");
+        } else {
+            call.warn_if_stale(&client);
+        }
         if groups.unknown_groups.len() >= self.limit as usize {
             call.note("The unreported partitions are counted only up to --limit.");
         }

@@ -147,6 +147,10 @@ impl Call<'_> {
 
     /// Returns a command line for the user to run next. It asks the same nodes as this command.
     pub fn command(&self, words: &str) -> String {
+        // An administrator cannot use the options that select this user's key.
+        if self.target.needs_administrator(words) {
+            return format!("chronikctl {words}");
+        }
         self.session.command(words, &self.common)
     }
 
@@ -175,6 +179,15 @@ impl Call<'_> {
     pub fn warn_if_stale(&self, client: &AdminClient) {
         if client.was_stale() {
             self.note("No node has a quorum: the following is one node's last known state and may be stale.");
+        }
+    }
+
+    /// The warnings that follow a table of nodes. Other formats have none.
+    pub async fn node_faults(&self, client: &AdminClient, node: Option<i32>) -> String {
+        if self.common.output.is_for_people() {
+            chronik_common::admin::command::node_faults(client, node).await
+        } else {
+            String::new()
         }
     }
 }

@@ -38,6 +38,12 @@ impl Target {
         self.client.get().filter(|_| self.is_given)
     }
 
+    /// Whether a suggested command changes ACLs, and the user's key is bound to a team.
+    pub fn needs_administrator(&self, words: &str) -> bool {
+        ["acl create", "acl delete"].iter().any(|command| words.starts_with(command))
+            && self.client.get().is_some_and(AdminClient::is_bound)
+    }
+
     /// Notes the client that the command uses.
     pub fn note_client(&self, client: &AdminClient) {
         self.client.get_or_init(|| client.clone());

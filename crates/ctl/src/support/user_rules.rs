@@ -74,6 +74,8 @@ impl UserRules {
         let mut listed = client.fetch(&LIST_ACLS, [], &[("principal", principal.clone())]).await?;
         let received = listed.acls.len();
         listed.acls.retain(|entry| effects.deleted_acls.is_empty() || entry.permission == Permission::Deny);
+        // The effects list these already.
+        listed.acls.retain(|entry| !effects.created_acls.contains(entry));
         listed.count = listed.count.saturating_sub((received - listed.acls.len()) as u64);
         let mut quotas = client.fetch(&LIST_QUOTAS, [], &[]).await?.quotas;
         quotas.retain(|quota| quota.entity.get("user").and_then(Option::as_deref) == Some(user));

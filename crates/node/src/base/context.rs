@@ -98,6 +98,12 @@ impl Context {
         self.caller.me()
     }
 
+    /// The configuration in force, for operators.
+    pub fn config_view(&self) -> chronik_config::ConfigView {
+        let (config, image) = (self.live_config.get(), self.metadata.image());
+        chronik_cluster::admission::config_view(&config, &image, &self.initial_voters, self.id())
+    }
+
     /// Returns the error that a command would get, by applying it to a copy of the metadata.
     pub fn validate(&self, command: Command) -> Result<(), MetadataError> {
         (*self.metadata.image()).clone().apply(command).map(drop)

@@ -41,7 +41,12 @@ pub(super) enum Condition {
     /// It keeps restarting just after its first records, and the group has no committed offset.
     CrashingEarly { offset: i64, reads: u64 },
     /// It had no committed offset, and began after this many offsets of the log.
-    BeganAtEnd { offset: i64, skipped: u64 },
+    BeganAtEnd {
+        offset: i64,
+        skipped: u64,
+        /// The number of further such partitions, and of their skipped offsets.
+        others: (u64, u64),
+    },
     /// The members belong to several users, or have unrelated client ids.
     SharedGroup { has_several_users: bool },
     /// It advances and falls behind, in a partition that gets this percentage of the topic's records.
@@ -176,9 +181,14 @@ impl Condition {
                 "Group {group} has never committed an offset. Its consumer has started over at offset {offset} of {partition} {}, and has ended just after its first records each time. Unless it is meant to read only these, it fails on one of them.",
                 count(reads, "time")
             ),
-            Self::BeganAtEnd { offset, skipped } => format!(
-                "Group {group} had no committed offset in {partition}, and began at offset {offset}, so it has not read the {} before that. Either it should read only new records, or {AUTO_OFFSET_RESET} still has its default, latest.",
-                count(skipped, "offset")
+            Self::BeganAtEnd { offset, skipped, others: (partitions, offsets) } => format!(
+                "Group {group} had no committed offset in {partition}, and began at offset {offset}, so it has not read the {} before that{}. Either it should read only new records, or {AUTO_OFFSET_RESET} still has its default, latest.",
+                count(skipped, "offset"),
+                if partitions == 0 {
+                    String::new()
+                } else {
+                    format!(", nor {} in {}", count(offsets, "offset"), count(partitions, "other partition"))
+                }
             ),
             Self::SharedGroup { has_several_users } => format!(
                 "The members of group {group} {}. Either they are one application, or several applications share the group, and each gets only a part of the records.",

@@ -43,7 +43,9 @@ pub(super) fn began_at_end<'a>(
             starts.min().filter(|(_, started_ms)| started_ms - since_ms <= FIRST_FETCH_MS)?;
         Some((u64::try_from(skipped).ok().filter(|skipped| *skipped > 0)?, offset, *id))
     };
-    let (skipped, offset, (topic, index)) = subject.new_partitions.iter().filter_map(of_partition).max()?;
+    let starts: Vec<_> = subject.new_partitions.iter().filter_map(of_partition).collect();
+    let (skipped, offset, (topic, index)) = *starts.iter().max()?;
+    let others = (starts.len() as u64 - 1, starts.iter().map(|it| it.0).sum::<u64>() - skipped);
     let name = &image.topic_by_id(&topic)?.name;
     // An operator may have moved the group back since.
     let is_back = subject
@@ -51,7 +53,8 @@ pub(super) fn began_at_end<'a>(
         .partitions
         .iter()
         .any(|it| it.topic == *name && it.partition == index && it.committed < offset);
-    let (condition, partition) = (Condition::BeganAtEnd { offset, skipped }, Some((name.as_str(), index)));
+    let (condition, partition) =
+        (Condition::BeganAtEnd { offset, skipped, others }, Some((name.as_str(), index)));
     (readers.is_complete && !is_back).then(|| Finding {
         condition,
         partition,

@@ -380,7 +380,14 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     findings.add_listed(
         FindingCode::DamagedReplicas,
         damaged,
-        |n| format!("{n} with replicas that are corrupt or have stopped after an error; see `events` and the node's log. Other replicas rebuild them. If a partition has no others, add some with `partition move` before its node restarts. `recover` lists the partitions without a majority"),
+        |n| {
+            let remedy = if members().count() == 1 {
+                "No other node has their records, so restore a missing or damaged file that the log names, and restart the node"
+            } else {
+                "Other replicas rebuild them. If a partition has no others, add some with `partition move` before its node restarts. `recover` lists the partitions without a majority"
+            };
+            format!("{n} with replicas that are corrupt or have stopped after an error; see `events` and the node's log. {remedy}")
+        },
         "node list",
     );
     about_rejected_records(findings, snapshot);

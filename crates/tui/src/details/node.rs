@@ -96,7 +96,8 @@ fn hour(look: Look<'_>, node: &NodeView, curve: Curved, buffer: &mut Buffer, are
     // The four charts share one time axis.
     let all = [Measure::Cpu, Measure::FsyncP99, Measure::DiskFree, Measure::BytesIn];
     let all = all.into_iter().filter_map(|measure| data.past.numbers.node(node.node_id, measure));
-    let window = charts::known_part(look.state.timeline(), all);
+    let window =
+        charts::known_part((look.state.timeline().0.min(data.now_ms - charts::WINDOW_MS), data.now_ms), all);
     let (measure, title, scale, at_least, unit) = match curve {
         Curved::Cpu => (Measure::Cpu, "cpu, %", 1.0, 100.0, Unit::Plain),
         Curved::Flush => (Measure::FsyncP99, "flush p99, ms", 0.001, 1.0, Unit::Plain),

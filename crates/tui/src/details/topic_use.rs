@@ -137,7 +137,8 @@ pub(super) fn draw(look: Look<'_>, topic: &str, part: Part, buffer: &mut Buffer,
         }
         Part::Groups => {
             notes.push("lag in all their topics".into());
-            "groups"
+            // The history does not record which topics a deleted group has read.
+            if look.state.frozen() { "present groups" } else { "groups" }
         }
     };
     match Content::of(look, topic, part) {

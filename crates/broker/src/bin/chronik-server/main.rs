@@ -42,6 +42,8 @@ const UNOPTIMISED: &str = "this build is unoptimised, and therefore slow: before
 const INVALID_CONFIGURATION: u8 = 2;
 /// Exit code of a node that was removed from its cluster or replaced: a supervisor need not start it again.
 const RETIRED: u8 = 3;
+/// The exit code of a check that cannot tell whether the node will work.
+const UNCERTAIN: u8 = 10;
 
 /// A Kafka-compatible streaming broker, clustered by Raft.
 #[derive(Parser)]
@@ -266,10 +268,12 @@ async fn check(args: StartArgs) -> ExitCode {
     let mut errors = start_errors(&config);
     let open_ports = config.open_ports().into_iter().map(|port| format!("open to other hosts: {port}"));
     let mut warnings: Vec<String> = config.warnings().map(str::to_owned).chain(open_ports).collect();
+    let mut is_uncertain = false;
     for mistake in chronik_broker::check_files(&config).await {
+        is_uncertain |= matches!(mistake, Mistake::Uncertain(_));
         match mistake {
             Mistake::Error(text) => errors.push(text),
-            Mistake::Warning(text) => warnings.push(text),
+            Mistake::Uncertain(text) | Mistake::Warning(text) => warnings.push(text),
         }
     }
     for warning in &warnings {
@@ -279,6 +283,10 @@ async fn check(args: StartArgs) -> ExitCode {
         return fail(INVALID_CONFIGURATION, &errors.join("\nerror: "));
     }
     let NodeConfig { node_id, advertise, data_dir, .. } = &config;
+    if is_uncertain {
+        println!("It is unknown whether node {node_id} can work with these files on this machine.");
+        return ExitCode::from(UNCERTAIN);
+    }
     println!(
         "The files of node {node_id} are valid. It serves clients at {}, and keeps its data in {}.",
         advertise.kafka,
@@ -374,7 +382,7 @@ async fn serve(config: NodeConfig, development: Option<&Development>) -> ExitCod
             error!("cannot start: {text}");
             return ExitCode::FAILURE;
         }
-        Some(Mistake::Warning(text)) => warn!("{text}"),
+        Some(Mistake::Uncertain(text) | Mistake::Warning(text)) => warn!("{text}"),
         None => {}
     }
     match rejoin::complete(&config.data_dir, outer_segment_dir(&config).as_deref()) {

@@ -151,6 +151,14 @@ impl AdminError {
         matches!(self, Self::Refused { problem, .. } if problem.code == Starting)
     }
 
+    /// The error without its advice, for a command that waits for the nodes.
+    pub fn cause(&self) -> String {
+        match self {
+            Self::Refused { url, problem } if self.is_starting() => format!("{url}: {}", problem.detail),
+            _ => self.to_string(),
+        }
+    }
+
     /// Chooses between this error and that of an earlier node: the earlier one, unless only this node serves.
     pub(super) fn or_earlier(self, earlier: Option<Self>) -> Self {
         earlier.filter(|earlier| !earlier.is_starting() || self.is_starting()).unwrap_or(self)

@@ -44,6 +44,11 @@ impl StatusArgs {
         };
         // The status is shown even if this addition fails.
         let tolerance = client.fetch(&FAULT_TOLERANCE, [], &[]).await.ok();
+        let faults = if self.common.output.is_for_people() {
+            super::node_faults::node_faults(&client, None).await
+        } else {
+            String::new()
+        };
         let is_well = problems(&status).is_empty();
         let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));
         let report = present(
@@ -52,6 +57,7 @@ impl StatusArgs {
             &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref() },
             |_| {
                 render_status(&status, &lagging, tolerance.as_ref())
+                    + &faults
                     + &if is_well { String::new() } else { next() }
             },
             || status.nodes.iter().map(|node| node.node_id.to_string()).collect(),

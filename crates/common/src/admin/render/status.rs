@@ -111,7 +111,10 @@ fn upgrade(status: &Status) -> Option<String> {
         status.nodes.iter().filter_map(|node| Some((node.node_id, node.feature_levels?))).collect();
     known.iter().find(|(_, levels)| levels.newest > status.feature_level)?;
     let known: Vec<_> = known.iter().map(|(id, levels)| format!("Node {id} supports {levels}")).collect();
-    Some(format!("{} ({})", status.feature_level, known.join(", ")))
+    let is_due =
+        status.nodes.iter().all(|it| it.feature_levels.is_some_and(|it| it.newest > status.feature_level));
+    let rise = if is_due { "; it rises once all nodes have been up for feature_level_after_ms" } else { "" };
+    Some(format!("{} ({}){rise}", status.feature_level, known.join(", ")))
 }
 
 /// Whether the other nodes have lost contact with the node. A node that never started is not lost.

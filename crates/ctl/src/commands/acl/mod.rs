@@ -192,6 +192,9 @@ impl ListArgs {
         );
         call.warn_if_stale(&client);
         let table = |width| match &*acls.acls {
+            [] if client.is_bound() => {
+                listed(&acls, self.sort, width) + "No matching entries. An administrator can create them.\n"
+            }
             [] => listed(&acls, self.sort, width) + &call.next(NO_ENTRIES, CREATE),
             _ => listed(&acls, self.sort, width),
         };
@@ -221,7 +224,7 @@ impl CreateArgs {
             client.dry_run(&CREATE_ACLS, [], &request).await?;
             rule_warnings::print(call, warnings);
             let acls = ChangedAcls { acls: request.acls };
-            let report = planned(call, "AclsPlanned", &acls, "To be created", Some(&affected))?;
+            let report = planned(call, "AclsPlanned", &acls, "To be created", Some(&affected), &[])?;
             return Ok(report.with_exit_code(self.prepare.exit_code(call, &client).await));
         }
         let created = client.send(&CREATE_ACLS, [], &request).await?;
@@ -253,8 +256,8 @@ impl DeleteArgs {
         let opened = remaining::opened(&client, &selected.acls).await;
         let remaining = [&*opened, &remaining].concat();
         if *dry_run {
-            rule_warnings::print(call, remaining);
-            return planned(call, "AclsSelected", &selected, "To be deleted", Some(&affected));
+            rule_warnings::print(call, remaining.clone());
+            return planned(call, "AclsSelected", &selected, "To be deleted", Some(&affected), &remaining);
         }
         let effect = match &*selected.acls {
             [entry] => format!("delete \"{entry}\""),
@@ -266,9 +269,13 @@ impl DeleteArgs {
         dependants::confirm(call, &self.change, &effect, Risk::Destructive, &affected)?;
         request.dry_run = false;
         let deleted = client.send(&DELETE_ACLS, [], &request).await?;
-        rule_warnings::print(call, remaining);
+        rule_warnings::print(call, remaining.clone());
         dependants::warn(call, &self.change, &affected);
-        Ok(undo::with_hint(changed(call, "AclsDeleted", &deleted, "Deleted")?, call, &client))
+        Ok(undo::with_hint(
+            planned(call, "AclsDeleted", &deleted, "Deleted", None, &remaining)?,
+            call,
+            &client,
+        ))
     }
 }
 
@@ -277,7 +284,7 @@ fn names(acls: &[AclEntry]) -> Vec<String> {
 }
 
 fn changed(call: &Call<'_>, kind: &str, acls: &ChangedAcls, done: &str) -> Result<Report, CommandError> {
-    planned(call, kind, acls, done, None)
+    planned(call, kind, acls, done, None, &[])
 }
 
 /// Renders entries, and for a dry run the dependants that their change would affect.
@@ -287,7 +294,15 @@ fn planned(
     acls: &ChangedAcls,
     done: &str,
     dependants: Option<&DependantList>,
+    warnings: &[String],
 ) -> Result<Report, CommandError> {
+    #[derive(Serialize)]
+    struct WithWarnings<'a> {
+        #[serde(flatten)]
+        acls: WithDependants<'a, ChangedAcls>,
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        warnings: &'a [String],
+    }
     let describe = |width| {
         if acls.acls.is_empty() {
             return "No matching entries.\n".to_owned();
@@ -295,7 +310,8 @@ fn planned(
         let verdict = dependants.map_or_default(|it| dependants::render_verdict(it, width));
         format!("{done}:\n{}{verdict}", table(&acls.acls, None, width))
     };
-    call.report(kind, &WithDependants { result: acls, dependants }, describe, || names(&acls.acls))
+    let result = WithWarnings { acls: WithDependants { result: acls, dependants }, warnings };
+    call.report(kind, &result, describe, || names(&acls.acls))
 }
 
 fn listed(acls: &Acls, sort: Option<Sort>, width: Option<u16>) -> String {

@@ -184,7 +184,12 @@ impl Verified {
                 number(found.records),
                 bytes(found.bytes),
                 found.damaged.len().to_string(),
-                number(found.missing),
+                // A corrupt object does not show how many records it had.
+                if found.missing == 0 && !found.damaged.is_empty() {
+                    "unknown".to_owned()
+                } else {
+                    number(found.missing)
+                },
                 number(found.compared),
             ]
         };

@@ -21,9 +21,9 @@ use chronik_admin_types::v1::{
 };
 use chronik_common::admin::command::{CommandError, Report};
 use chronik_common::admin::lag_notes;
-use chronik_util::now_ms;
 use chronik_util::screen::{hanging, line};
 use chronik_util::units::{count, duration, seconds_between};
+use chronik_util::{CommandLine, now_ms};
 use clap::{Args, Subcommand, ValueEnum};
 use serde::Serialize;
 
@@ -190,6 +190,13 @@ impl DescribeArgs {
             String::new()
         };
         let next = group.share.as_ref().map(|it| share_group::next_steps(&group, it, call));
+        let has_offsets = group.hidden_partitions > 0 || group.partitions.iter().any(|it| it.committed >= 0);
+        let next = next.or_else(|| {
+            let why = CommandLine::new("why group").operand(&self.group).to_string();
+            let purpose =
+                "Without a committed offset, no partition counts as stuck. To examine the consumers";
+            (!has_offsets).then(|| format!("\n{}", call.next(purpose, &why)))
+        });
         let table = |width| describe(&group, now_ms(), width) + &paused + &next.unwrap_or_default();
         call.report("Group", &group, table, || vec![self.group.clone()])
     }

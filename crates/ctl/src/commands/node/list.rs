@@ -56,9 +56,10 @@ impl ListArgs {
         let usual = if call.common.output.is_for_people() { Sort::State } else { Sort::Id };
         sort(&mut listed.nodes, self.sort.unwrap_or(usual));
         let names = || listed.nodes.iter().map(|it| it.node.node_id.to_string()).collect();
+        let faults = call.node_faults(&client, None).await;
         let table = |width| match &*listed.nodes {
             [] if self.matching.is_given() => self.matching.no_match("node"),
-            nodes => table(nodes, self.sort, width),
+            nodes => table(nodes, self.sort, width) + &faults,
         };
         call.report("Nodes", &listed, table, names)
     }

@@ -9,7 +9,9 @@ pub(crate) mod settings;
 
 use std::time::Duration;
 
-use chronik_admin_types::v1::{DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, NodeView, UNDRAIN_NODE};
+use chronik_admin_types::v1::{
+    DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, LIST_PARTITIONS, NodeView, UNDRAIN_NODE,
+};
 use chronik_common::admin::command::{
     AddNodeArgs, CommandError, INTERRUPTED, RemoveNodeArgs, Report, TIMED_OUT, node_id,
 };
@@ -19,7 +21,7 @@ use chronik_util::screen::line;
 use chronik_util::units::{bytes, count, duration, grouped};
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use self::can_stop::CanStopArgs;
 use self::list::{ListArgs, state};
@@ -118,6 +120,9 @@ const BLOCKED: u8 = 10;
 
 /// The pause between two checks of what a node still leads.
 const POLL: Duration = Duration::from_millis(500);
+/// How long a drain makes no progress before it names the remaining partitions, and how many it names.
+const EXPLAIN_AFTER: Duration = Duration::from_secs(5);
+const MAX_REMAINING: usize = 10;
 
 impl NodeCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
@@ -142,7 +147,8 @@ impl DescribeArgs {
         call.warn_if_stale(&client);
         let body = Body { node: &node };
         let traffic = Excerpt::fetch(&client, call, vec![("node", node.node_id.to_string())]).await;
-        let table = |width| describe(&node) + &traffic.render(width);
+        let faults = call.node_faults(&client, Some(node.node_id)).await;
+        let table = |width| describe(&node) + &faults + &traffic.render(width);
         call.report("Node", &body, table, || vec![node.node_id.to_string()])
     }
 }
@@ -181,13 +187,17 @@ impl DrainArgs {
         let console = call.session.console;
         let deadline = self.timeout.map(deadline_in);
         let leads_nothing = async {
-            let mut shown = None;
+            let (mut shown, mut explain_at) = (None, None);
             loop {
                 match client.fetch(&DESCRIBE_NODE, [&self.node_id.to_string()], &[]).await {
                     Ok(node) if node.leaders == 0 => return Ok(0),
-                    Ok(node) if shown == Some(node.leaders) => {}
+                    Ok(node) if shown == Some(node.leaders) => {
+                        if explain_at.take_if(|at| *at <= Instant::now()).is_some() {
+                            self.name_remaining(call, client).await;
+                        }
+                    }
                     Ok(NodeView { node_id, leaders, .. }) => {
-                        shown = Some(leaders);
+                        (shown, explain_at) = (Some(leaders), Some(Instant::now() + EXPLAIN_AFTER));
                         console
                             .progress(&format!("Node {node_id} still leads {}", count(leaders, "partition")));
                     }
@@ -204,6 +214,21 @@ impl DrainArgs {
             over = leads_nothing => over,
             () = until(deadline) => Ok(TIMED_OUT),
             () = console.interrupted() => Ok(INTERRUPTED),
+        }
+    }
+
+    /// Names the partitions that the node still leads. The wait continues if they cannot be listed.
+    async fn name_remaining(&self, call: &Call<'_>, client: &AdminClient) {
+        let query = [("leader", self.node_id.to_string()), ("limit", MAX_REMAINING.to_string())];
+        if let Ok(led) = client.fetch(&LIST_PARTITIONS, [], &query).await
+            && !led.partitions.is_empty()
+        {
+            let names: Vec<_> =
+                led.partitions.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect();
+            call.note(&format!(
+                "Waiting for {}. A transfer waits for a replica in sync, and for the records that share consumers hold.",
+                names.join(", ")
+            ));
         }
     }
 }

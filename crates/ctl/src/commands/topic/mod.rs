@@ -361,6 +361,9 @@ impl DeleteArgs {
         };
         let what = format!("delete topic {topic} and all its records");
         let preview = |plan: &TopicAnswer| effect::render_effect(plan, width());
+        if topic == chronik_metadata::SCHEMAS {
+            call.note("Warning: a schema registry keeps its schemas in this topic. Records cannot be decoded without them.");
+        }
         let deleted = call.send_confirmed(&self.change, &what, Risk::Final(topic), send, preview).await?;
         done(call, "TopicDeleted", &deleted)
     }
@@ -372,6 +375,9 @@ fn done(call: &Call<'_>, kind: &str, changed: &TopicAnswer) -> Result<Report, Co
 
 fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String {
     let summary = &topic.summary;
+    // The nodes count offsets, of which compaction leaves gaps.
+    let is_compacted =
+        topic.config.iter().any(|it| it.name == "cleanup.policy" && it.value.contains("compact"));
     let mut head = vec![
         ("Topic", summary.topic.clone()),
         ("Id", summary.topic_id.clone()),
@@ -381,7 +387,8 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
         (
             "Records",
             format!(
-                "{} ({}/s)",
+                "{}{} ({}/s)",
+                if is_compacted && summary.records > 0 { "at most " } else { "" },
                 grouped(summary.records.unsigned_abs()),
                 grouped(whole(summary.records_per_second))
             ),

@@ -31,7 +31,10 @@ pub(super) async fn run(call: &Call<'_>, name: &str, since: Option<i64>) -> Resu
         list = fetch(u64::MAX).await?;
     }
     let table = |width| {
-        let command = |words: &str| call.command(words);
+        let command = |words: &str| {
+            let actor = if call.target.needs_administrator(words) { "an administrator can run " } else { "" };
+            format!("{actor}{}", call.command(words))
+        };
         call.target.suggestions.text(&render(&list.clone().by_application(), name, &command, width))
     };
     let names = || list.clients.iter().map(|it| it.name().to_owned()).collect();
@@ -59,11 +62,13 @@ fn render(list: &ClientActivity, name: &str, command: &dyn Fn(&str) -> String, w
     let gaps = gaps(list, width);
     out += &gaps;
     if list.clients.is_empty() {
-        let advice = "Check the name, and whether the client can reach the nodes' advertised addresses. To list the clients:";
+        let advice = "The name may be wrong, the client may not reach the nodes' advertised addresses, or a limit may reject its connections. To list the clients, and the limits that are reached:";
         let absent =
             format!("No request of a client id, user, group or address {name} is known in {}.", period(list));
         hanging(&mut out, "", &format!("{absent} {advice}"), width);
-        line(&mut out, format_args!("  {}", command("client list")));
+        for words in ["client list", "health"] {
+            line(&mut out, format_args!("  {}", command(words)));
+        }
     } else {
         hanging(&mut out, "", verdict(list, gaps.is_empty()), width);
     }

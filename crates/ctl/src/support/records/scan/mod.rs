@@ -134,7 +134,14 @@ impl<'a> Scan<'a> {
             if self.is_incomplete || !self.summary.not_compared.is_empty() { INCOMPLETE } else { 0 };
         let has_read_all = outcome.is_ok() && !self.is_incomplete;
         match outcome {
-            Err(Stop::Failed(error)) => return Err(error),
+            Err(Stop::Failed(error)) => {
+                // The offsets let the user continue where the output has ended.
+                if self.summary.records > 0 && !self.is_structured {
+                    self.abandon(summary::UNAVAILABLE, "the command has failed");
+                    self.report()?;
+                }
+                return Err(error);
+            }
             Err(Stop::PipeClosed) => return Ok(Report::empty(0)),
             Err(Stop::Interrupted) => {
                 self.abandon(summary::INTERRUPTED, "the command was interrupted");
