@@ -12,7 +12,7 @@ from chronikbench import calls, machine
 from chronikbench.load import franz, trickle
 from chronikbench.load.trickle import Topic
 from chronikbench.results import Case, Goal, Metric
-from chronikbench.scenarios import compaction, costs, floor, page, replay, size, topics
+from chronikbench.scenarios import compaction, costs, floor, flush_probe, page, replay, size, topics
 from chronikbench.scenarios.archive import at_leader
 from chronikbench.systems.chronik import UNSORTED, Chronik, total
 from waiting import Failed, until
@@ -37,6 +37,7 @@ SEARCH_BYTES = Metric("search by time: read from the disk", "kB")
 OF_STORING = (SPACE, WRITTEN, SORTED, REST)
 
 OF_NORMAL = (Metric("produce p99 before the replay", "ms"), Metric("produce p99 after the replay", "ms"))
+OF_PROBE = tuple(Metric(f"{flush_probe.P99.name} {phase} the replay", "ms") for phase in ("before", "during", "after"))
 SCRUB_PER_BYTE = Metric("scrub: disk bytes per scrubbed byte", "B/B", only_chronik=True)
 
 RESTART = Metric("start until all partitions respond", "s", most=2)
@@ -223,7 +224,12 @@ def estate(run: Any) -> dict[str, float]:
         def read_topic() -> None:
             franz.run(cluster, replayed.name, {"consume": replayed.batches(rounds)}, run.settings.aged_limit)
 
-        (before, _), replaying, (after, _) = (produce_beside(run, cluster, step) for step in (pause, read_topic, pause))
+        phases, flushes = [], []
+        for step in (pause, read_topic, pause):
+            with flush_probe.running(run) as probe:
+                phases.append(produce_beside(run, cluster, step))
+            flushes.append(probe[flush_probe.P99.name])
+        (before, _), replaying, (after, _) = phases
         # A stall of the machine during one measurement must not make the factors look good.
         normal = min(before, after)
 
@@ -231,7 +237,7 @@ def estate(run: Any) -> dict[str, float]:
             node_seconds = reads.seconds * len(cluster.nodes)
             return named(metrics, p99, p99 / normal, reads.bytes / 1e6 / node_seconds, reads.requests / node_seconds)
 
-        values |= named(OF_NORMAL, before, after) | compared(OF_REPLAY, *replaying)
+        values |= named(OF_NORMAL, before, after) | named(OF_PROBE, *flushes) | compared(OF_REPLAY, *replaying)
         if isinstance(cluster, Chronik):
             start_scrub(run, cluster)
             scrubbed = total(cluster, SCRUBBED)
@@ -292,7 +298,7 @@ OF_RESTART = (RESTART, RESTART_CPU, RESTART_BYTES, RESTART_REQUESTS)
 OF_ONE_PARTITION = (*OF_READ, SEARCH, SEARCH_BYTES, *OF_STORING)
 OF_ESTATE = (
     *(metric for metrics in OF_ESTATE_READS.values() for metric in metrics),
-    *(SEARCH, SEARCH_BYTES, *OF_STORING, *OF_NORMAL, *OF_REPLAY, *OF_SCRUB, SCRUB_PER_BYTE),
+    *(SEARCH, SEARCH_BYTES, *OF_STORING, *OF_NORMAL, *OF_PROBE, *OF_REPLAY, *OF_SCRUB, SCRUB_PER_BYTE),
 )
 CASES = [
     Case("aged", "one partition, 100 B records", OF_ONE_PARTITION, functools.partial(one_partition, 100)),

@@ -1,9 +1,12 @@
 //! Request bodies: JSON of bounded size, or MessagePack for records. Unknown fields are rejected.
 
+use std::marker::PhantomData;
+
 use axum::body::{Body, Bytes, to_bytes};
 use chronik_admin_types::ErrorCode::InvalidRequest;
 use chronik_admin_types::v1::{Declaration, Encoding};
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, Error};
+use serde::{Deserialize, Deserializer};
 use serde_json::error::Category;
 
 use super::api_error::ApiError;
@@ -47,9 +50,24 @@ pub(super) fn parse_as<T: DeserializeOwned>(
         return parse(declaration, bytes);
     }
     encoding.decode(bytes).map_err(|error| {
+        // Tracking the fields takes time, so only an invalid body is read again with them.
+        let error = encoding.decode::<WithFieldInError<T>>(bytes).err().unwrap_or(error);
         let hint = format!("{}, or the same fields in MessagePack", hint(declaration));
         ApiError::new(400, InvalidRequest, format!("invalid MessagePack in the request body: {error}"), hint)
     })
+}
+
+/// Reads a `T` only to name the field of its error.
+struct WithFieldInError<T>(PhantomData<T>);
+
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for WithFieldInError<T> {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        serde_path_to_error::deserialize(from).map(|_: T| Self(PhantomData)).map_err(|error| {
+            let (field, cause) = (error.path().to_string(), error.inner().to_string());
+            let text = in_words(&field, &cause);
+            D::Error::custom(if text == cause && field != "." { format!("{field}: {cause}") } else { text })
+        })
+    }
 }
 
 fn invalid(field: &str, error: &serde_json::Error, hint: String) -> ApiError {

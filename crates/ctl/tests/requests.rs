@@ -567,7 +567,9 @@ fn without_a_quorum_a_question_is_put_again_for_what_one_node_knows() {
         assert_eq!(output.status.code(), Some(0), "{command}: {printed}");
         assert!(printed.contains("may be stale"), "{command}: {printed}");
         let expected = [format!("GET /admin/v1/{path}"), format!("GET /admin/v1/{path}?consistency=stale")];
-        assert_eq!(node.requests(), expected);
+        // `node list` also requests the findings.
+        let lists: Vec<_> = node.requests().into_iter().filter(|it| it != "GET /admin/v1/health").collect();
+        assert_eq!(lists, expected);
     }
 }
 

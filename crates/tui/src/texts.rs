@@ -113,10 +113,11 @@ pub fn spark(values: &[Option<u64>], columns: usize) -> String {
     crate::draw::meter::own_spark(&resample(values, columns.min(values.len())))
 }
 
-/// Returns when a series began the rise to its peak, if that rise took several steps and far exceeds the values before.
+/// Returns when a series began the rise to its peak, if that rise lasted and far exceeds the values before.
 pub fn growth_start(measurements: &Measurements, values: &[Option<u64>]) -> Option<i64> {
-    const MIN_STEPS: usize = 3;
     const EARLIER_STEPS: usize = 30;
+    // A whole incident can lie within one long step.
+    let min_steps = if measurements.step_ms > 60_000 { 1 } else { 3 };
     let known: Vec<(usize, u64)> =
         values.iter().enumerate().filter_map(|(step, value)| Some((step, (*value)?))).collect();
     let (end, &(_, peak)) = known.iter().enumerate().max_by_key(|(_, (_, value))| *value)?;
@@ -128,7 +129,7 @@ pub fn growth_start(measurements: &Measurements, values: &[Option<u64>]) -> Opti
     }
     let earlier = known[start.saturating_sub(EARLIER_STEPS)..=start].iter().map(|(_, value)| *value).max()?;
     let has_start = start > 0 || earlier == 0;
-    (has_start && end - start >= MIN_STEPS && peak >= earlier.saturating_mul(4).saturating_add(10))
+    (has_start && end - start >= min_steps && peak >= earlier.saturating_mul(4).saturating_add(10))
         .then(|| measurements.since_ms + (known[start].0 as i64 + 1) * measurements.step_ms)
 }
 
@@ -146,6 +147,8 @@ mod tests {
         assert_eq!(start(&[0, 100, 200, 300, 0, 100, 200, 300]), None, "a sink that commits rarely");
         assert_eq!(start(&[2, 3, 900, 2]), None, "a burst");
         assert_eq!(start(&[100, 200, 300, 400, 500]), None, "it began earlier");
+        let coarse = Measurements { step_ms: 300_000, ..Measurements::default() };
+        assert_eq!(growth_start(&coarse, &[2, 3, 900, 2].map(Some)), Some(600_000));
         assert_eq!([start(&[]), start(&[0, 0, 0, 0, 0])], [None; 2]);
     }
 }

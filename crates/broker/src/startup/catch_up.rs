@@ -42,10 +42,7 @@ impl<'a> CatchUp<'a> {
 
     /// Waits until this node has caught up. Meanwhile `report` gets descriptions of what is pending.
     pub(super) async fn wait(mut self, report: impl Fn(String)) {
-        // A development node waits only for its own elections.
-        let first =
-            if self.context.config.is_development() { Duration::from_millis(1) } else { CHECK_INTERVAL };
-        let mut backoff = Backoff::doubling(first, CHECK_INTERVAL);
+        let mut backoff = self.backoff();
         while let Some((description, mut groups)) = self.pending() {
             report(description);
             groups.retain(|group| !self.caught_up.contains(group) && self.is_in_isr(*group));
@@ -56,6 +53,13 @@ impl<'a> CatchUp<'a> {
             self.caught_up
                 .extend(compared.into_iter().filter_map(|(group, has_all)| has_all.then_some(group)));
         }
+    }
+
+    /// A development node waits only for its own elections and flushes, which end sooner.
+    fn backoff(&self) -> Backoff {
+        let first =
+            if self.context.config.is_development() { Duration::from_millis(1) } else { CHECK_INTERVAL };
+        Backoff::doubling(first, CHECK_INTERVAL)
     }
 
     /// Whether any leader has an entry that this node does not get within [`MAX_LAG`].
@@ -118,7 +122,7 @@ impl<'a> CatchUp<'a> {
             let Some(logs) = self.placement.logs_on(&[leader].into(), some).await.remove(&leader) else {
                 break;
             };
-            let (deadline, mut backoff) = (Instant::now() + MAX_LAG, Backoff::fixed(CHECK_INTERVAL));
+            let (deadline, mut backoff) = (Instant::now() + MAX_LAG, self.backoff());
             while logs.values().any(|log| self.last_entry(log.group) < log.last)
                 && backoff.pause_before(deadline).await
             {}

@@ -37,7 +37,13 @@ pub(super) enum Condition {
     /// It keeps going back to the same offset, without restarting.
     Retrying { since_ms: i64, offset: i64, reads: u64 },
     /// It keeps restarting at the same offset.
-    Crashing { since_ms: i64, offset: i64, reads: u64 },
+    Crashing {
+        since_ms: i64,
+        offset: i64,
+        reads: u64,
+        /// Whether other partitions have unread records. A crash stops all partitions of a consumer.
+        has_other_lag: bool,
+    },
     /// It keeps restarting just after its first records, and the group has no committed offset.
     CrashingEarly { offset: i64, reads: u64 },
     /// It had no committed offset, and began after this many offsets of the log.
@@ -172,10 +178,15 @@ impl Condition {
                 waits(since_ms),
                 count(reads, "time")
             ),
-            Self::Crashing { since_ms, offset, reads } => format!(
-                "{}. Its consumer has started over at offset {offset} {}, so it fails on that record or on one after it.",
+            Self::Crashing { since_ms, offset, reads, has_other_lag } => format!(
+                "{}. Its consumer has started over at offset {offset} {}, so it fails on that record or on one after it{}.",
                 waits(since_ms),
-                count(reads, "time")
+                count(reads, "time"),
+                if has_other_lag {
+                    ", unless it fails in another partition, which stops this one too"
+                } else {
+                    ""
+                }
             ),
             Self::CrashingEarly { offset, reads } => format!(
                 "Group {group} has never committed an offset. Its consumer has started over at offset {offset} of {partition} {}, and has ended just after its first records each time. Unless it is meant to read only these, it fails on one of them.",
@@ -240,7 +251,7 @@ impl Condition {
             Self::Rebalancing { .. } => "Find the member that keeps rejoining or delays the rebalance.".to_owned(),
             Self::Overdue { interval_ms: None, .. } => format!("Process records faster, or {limit}."),
             Self::Overdue { .. } => format!("Process records faster, or {longer}."),
-            Self::Crashing { .. } => "Find the error and the record's offset in the application's log, and correct the application. If the record cannot be processed, stop the consumers and pass over it with chronikctl group skip.".to_owned(),
+            Self::Crashing { .. } => "Find the error and the record's partition and offset in the application's log, and correct the application. If the record cannot be processed, stop the consumers and pass over it with chronikctl group skip.".to_owned(),
             Self::CrashingEarly { .. } => "Find the error and the record's offset in the application's log, and correct the application.".to_owned(),
             Self::BeganAtEnd { .. } => format!("To read them, set {AUTO_OFFSET_RESET} to earliest, and move the group with chronikctl group reset-offsets --to-earliest."),
             Self::SharedGroup { .. } => format!("If each should get all records, give each its own {GROUP_ID}."),

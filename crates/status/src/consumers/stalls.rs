@@ -240,7 +240,13 @@ fn crash_loop(
     // A consumer also goes back to a record that is not due yet.
     let is_failing = found.has_restarted() || now_ms - since_ms >= MAX_EXCUSED_PAUSE_MS;
     Some(if is_failing {
-        Condition::Crashing { since_ms, offset, reads }
+        let mut others = subject.group.partitions.iter().filter(|it| **it != stall.partition);
+        Condition::Crashing {
+            since_ms,
+            offset,
+            reads,
+            has_other_lag: others.any(|it| it.lag.is_some_and(|lag| lag > 0)),
+        }
     } else {
         Condition::Retrying { since_ms, offset, reads }
     })
@@ -373,7 +379,12 @@ pub(super) fn never_committed<'a>(
                 id,
                 None,
                 if is_failing {
-                    Condition::Crashing { since_ms, offset, reads }
+                    Condition::Crashing {
+                        since_ms,
+                        offset,
+                        reads,
+                        has_other_lag: subject.uncommitted.len() > 1,
+                    }
                 } else if ends_at_once(subject, &all, (id, offset)) {
                     Condition::CrashingEarly { offset, reads }
                 } else {

@@ -18,6 +18,8 @@ use crate::draw::text::{broken, put, shortened, width, write};
 use crate::draw::theme::{ACCENT, BAD_CHIP, BOLD, CHOSEN, DIM, GOOD_CHIP, INK, WARNING_CHIP, context};
 use crate::event::Link;
 use crate::state::{Data, State};
+use crate::views::pace::Pace;
+use crate::views::progress::Progress;
 use crate::views::{View, behind};
 
 /// The width of the verdict. It stays the same while the text changes, so that the counters keep their places.
@@ -304,6 +306,10 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         .map(|it| it.count)
         .sum();
     let faulty = (0..data.groups().len()).filter(|index| View::Groups.rows().faulty(data, *index)).count();
+    let has_unknown_trend = data
+        .groups()
+        .iter()
+        .any(|group| group.lag.is_some() && Progress::of(data, group) == Progress::Trend(Pace::Unknown));
     let mut all = vec![
         Counter {
             name: "nodes",
@@ -321,7 +327,10 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         count("under min ISR", state(PartitionState::UnderMinIsr), chip(FindingCode::UnderMinIsrPartitions)),
         count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
         count("stuck groups", stuck, Some(WARNING_CHIP)),
-        count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)),
+        match count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)) {
+            none @ Counter { fault: None, .. } if has_unknown_trend => Counter { value: "-".into(), ..none },
+            counted => counted,
+        },
         count("moving", state(PartitionState::Moving), None),
         Counter {
             name: "replica lag",

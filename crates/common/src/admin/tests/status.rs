@@ -15,20 +15,27 @@ async fn status_with(arguments: &str, environment: &Environment) -> Result<Repor
 async fn the_next_node_is_tried_when_one_is_gone_or_not_ready() {
     let starting = FakeNode::refusing(503, "starting").await;
     let loss = serde_json::json!({ "count": 1, "limited_by_metadata": true, "limiting_topics": [], "limiting_topics_total": 0 });
-    let good =
-        FakeNode::with(vec![Reply::ok(&healthy()), Reply::ok(&serde_json::json!({ "nodes": loss }))]).await;
+    let tolerance = Reply::ok(&serde_json::json!({ "nodes": loss }));
+    let health = Reply::ok(&serde_json::json!({ "verdict": "healthy", "node_id": 1, "findings": [] }));
+    let good = FakeNode::with(vec![Reply::ok(&healthy()), tolerance, health]).await;
     let report = status(&[closed_address().await, starting.url(), good.url()]).await.unwrap();
     let text = render_status(&healthy(), &[], None) + "\nFault Tolerance: 1 node, limited by the metadata\n";
     assert_eq!(report, Report { text, exit_code: 0 });
-    assert_eq!((starting.request_count(), good.request_count()), (1, 2));
+    assert_eq!((starting.request_count(), good.request_count()), (1, 3));
     assert!(good.last_request().contains("x-api-key: correct-horse\r\n"));
 }
 
 #[tokio::test]
 async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
-    let node = FakeNode::serving(&wounded()).await;
+    let finding = serde_json::json!({
+        "code": "wal_volume_failed", "severity": "critical", "message": "", "count": 1, "objects": ["node 3"]
+    });
+    let health =
+        Reply::ok(&serde_json::json!({ "verdict": "critical", "node_id": 1, "findings": [finding] }));
+    let node = FakeNode::with(vec![Reply::ok(&wounded()), Reply::problem(404, "not_found"), health]).await;
     let report = status(&[node.url()]).await.unwrap();
-    let next = format!("\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
+    let fault = "\nWarning: health reports wal_volume_failed for node 3.\n";
+    let next = format!("{fault}\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
     assert_eq!(report, Report { text: render_status(&wounded(), &[], None) + &next, exit_code: 10 });
 }
 

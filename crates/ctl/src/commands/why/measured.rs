@@ -7,7 +7,7 @@ use chronik_admin_types::v1::{
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_tui::texts::{growth_start, spark};
 use chronik_util::screen::line;
-use chronik_util::units::{bytes, grouped};
+use chronik_util::units::{bytes, duration, grouped};
 use serde::Serialize;
 
 use crate::commands::traffic::usage;
@@ -49,6 +49,10 @@ impl Measured {
             .fetch_current(&MEASUREMENTS, [], &MeasurementFilter { since_ms, until_ms, ..object }.query())
             .await?;
         let lag_grew_since_ms = growth_start(&series, &series.lag);
+        // Traffic after the peak has not caused the lag.
+        let peak = series.lag.iter().enumerate().max_by_key(|(_, lag)| **lag).map(|(step, _)| step as i64);
+        let peak_end_ms = peak.map(|step| series.since_ms + (step + 1) * series.step_ms);
+        let until_ms = lag_grew_since_ms.and(peak_end_ms).or(until_ms);
         let mut measured = Self { series, lag_grew_since_ms, topics: Vec::new() };
         for topic in topics.iter().take(MAX_TOPICS) {
             let filter = TrafficUsageFilter {
@@ -104,10 +108,15 @@ impl Measured {
             number("PEAK", 0),
             text("PEAK AT (UTC)", 0),
         ];
-        let mut out = wrapped(&format!("Measured since {} UTC:", at(first)), width);
+        let step = duration(it.step_ms.unsigned_abs() / 1000);
+        let mut out = wrapped(&format!("Measured since {} UTC, in steps of {step}:", at(first)), width);
         out += &render(&columns, all.iter().filter_map(row), width);
         if let Some(since_ms) = self.lag_grew_since_ms {
             line(&mut out, format_args!("The lag began to grow at {} UTC.", time::moment(since_ms)));
+        } else if it.lag.iter().flatten().any(|lag| *lag > 0) {
+            let advice =
+                "No single rise of the lag begins in this period. Select another with --since and --until.";
+            out += &wrapped(advice, width);
         }
         for TopicUsage { topic, usage } in &self.topics {
             out.push('\n');

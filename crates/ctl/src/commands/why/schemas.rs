@@ -54,8 +54,11 @@ impl Stops {
             Err(_) => (Vec::new(), Some("the request has timed out".to_owned())),
         };
         stops.retain(|it| stopped.contains(&(&it.topic, it.partition, it.committed_offset)));
-        // The nearest record is the likeliest cause.
-        stops.sort_by_key(|it| it.offset - it.committed_offset);
+        // A record that no consumer can decode is a likelier cause than a new version, and a near one than a distant one.
+        let is_decodable = |it: &SchemaStop| {
+            !matches!(it.schema.status, RecordSchemaStatus::NoId | RecordSchemaStatus::Unknown)
+        };
+        stops.sort_by_key(|it| (is_decodable(it), it.offset - it.committed_offset));
         (!stops.is_empty() || unknown_because.is_some()).then_some(Self { stops, unknown_because })
     }
 

@@ -78,7 +78,12 @@ impl Series {
 
     /// Whether only one value in five minutes is known around a moment.
     pub fn is_sparse_at(&self, moment: i64) -> bool {
-        !self.day.is_empty() && moment < self.hour_begins_ms()
+        self.has_older() && moment < self.hour_begins_ms()
+    }
+
+    /// Whether a whole step of five minutes precedes the finer values. The first step can begin before any measurement.
+    fn has_older(&self) -> bool {
+        self.day.front().is_some_and(|(at, _)| at + DAY_STEP_MS <= self.hour_begins_ms())
     }
 
     fn values(&self) -> impl DoubleEndedIterator<Item = (i64, f32)> + '_ {
@@ -88,7 +93,12 @@ impl Series {
 
     /// Returns the time of the oldest value.
     pub fn first_ms(&self) -> Option<i64> {
-        self.day.front().copied().or_else(|| self.values().next()).map(|(at, _)| at)
+        self.day
+            .front()
+            .copied()
+            .filter(|_| self.has_older())
+            .or_else(|| self.values().next())
+            .map(|(at, _)| at)
     }
 
     /// Returns the value at a moment; `None` if it is not known.
@@ -138,7 +148,7 @@ impl Series {
                 );
             }
         }
-        for &(at, value) in self.day.iter().filter(|_| parts > 0) {
+        for &(at, value) in self.day.iter().filter(|_| parts > 0 && self.has_older()) {
             let (begin, end) = (at.max(from), ((at + DAY_STEP_MS).min(self.hour_begins_ms()) - 1).min(to));
             if begin <= end {
                 for place in &mut largest[part(begin) as usize..=part(end) as usize] {
@@ -185,6 +195,14 @@ mod tests {
         assert_eq!(window[3], Some(50.0));
         assert_eq!((window[2], window[4], window[6]), (Some(1.0), Some(1.0), None));
         assert_eq!((series.at(333_500), series.at(650_000)), (Some(50.0), None));
+    }
+
+    #[test]
+    fn the_first_long_step_shows_nothing_before_the_first_measurement() {
+        let mut series = Series::default();
+        series.push(DAY_STEP_MS + 200_000, 7.0);
+        assert_eq!((series.first_ms(), series.at(DAY_STEP_MS + 1000)), (Some(DAY_STEP_MS + 200_000), None));
+        assert_eq!(series.window((DAY_STEP_MS, 2 * DAY_STEP_MS), 3)[0], None);
     }
 
     #[test]
