@@ -96,6 +96,8 @@ def test_the_check_names_the_files_of_another_host_and_changes_nothing(run, tmp_
     (root / "etc/chronik/tls/node.key").unlink()
     assert "node.key" in check(2)
     assert not (root / "var").exists()
+    (root / "var").symlink_to("missing")
+    assert "var is no directory" in check(2)
 
 
 def test_certificates_for_a_secured_file_need_no_key_and_no_further_settings(run, tmp_path):

@@ -129,6 +129,23 @@ def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
         response = later.send("GET", path)
         assert response.status == 200 and "delete" not in response.text and "create" not in response.text, response.text
     assert "deleted" in earlier.send("GET", "journal?object=tenant1.gone").text
+    assert "handed-over" not in later.send("GET", "/metrics").text
+    later.must("POST", "topics", {"topic": "handed-over", "partitions": 1})
+    assert "created" in later.send("GET", "journal?object=handed-over").text
+    assert 'bytes_in_total{topic="handed-over"}' not in later.send("GET", "/metrics").text
+
+
+@pytest.mark.slow
+def test_the_next_owner_of_a_name_sees_no_writes_that_are_recorded_later(admin):
+    (earlier, _), (later, _) = onboard(admin, "tenant3"), onboard(admin, "tenant4", "admin")
+    grant(admin, "tenant3", "written")
+    earlier.must("POST", "topics", {"topic": "written", "partitions": 1})
+    assert [write(earlier, "written", "secret").status for _ in range(3)] == [200] * 3
+    earlier.must("DELETE", "topics/written")
+    grant(admin, "tenant4", "written")
+    later.must("POST", "topics", {"topic": "written", "partitions": 1})
+    until(lambda: '"times"' in admin.send("GET", "audit?object=written").text, "the merged writes are recorded", 150, 1)
+    assert "records.write" not in later.send("GET", "audit?object=written").text
 
 
 def test_a_user_ends_with_its_keys_and_rights_and_undo_restores_only_the_acls(admin):

@@ -1,13 +1,15 @@
 //! The archive's part in the erasure of deleted topics.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use uuid::Uuid;
 
 use super::Archive;
 use chronik_archive::gc::erase::{erase, has_records, topics_named, with_segments};
 use chronik_archive::gc::expired::store_time_ms;
-use chronik_archive::{StoreError, names, timelines};
+use chronik_archive::timelines::{self, IN_USE_MS};
+use chronik_archive::{StoreError, names};
 use chronik_metadata::MetadataImage;
 use chronik_metadata::timelines::Fork;
 
@@ -24,6 +26,11 @@ impl Archive {
 
     /// Erases all topics whose erasure was requested. Returns where their records may remain.
     pub async fn erase(&self) -> Result<Option<String>, StoreError> {
+        let pause = self.time_until_deletable().await;
+        tokio::time::sleep(
+            pause.inspect_err(|error| self.record_outcome("erasure", Err(error.clone().into())))?,
+        )
+        .await;
         let _write = self.writes.begin();
         let image = self.context.metadata.image();
         let Some(cluster) = self.archived_cluster(&image) else { return Ok(None) };
@@ -31,6 +38,25 @@ impl Archive {
         let erased = erased.map(|remains| (!remains.is_empty()).then(|| remains.join("; ")));
         self.record_outcome("erasure", erased.clone().map(drop).map_err(Into::into));
         erased
+    }
+
+    /// How long it takes to know that no cluster uses the abandoned timelines. That is only just after a rollback.
+    async fn time_until_deletable(&self) -> Result<Duration, StoreError> {
+        let _write = self.writes.begin();
+        let image = self.context.metadata.image();
+        let is_own = !self.fork().is_some_and(Fork::awaits_operator);
+        let Some(current) = self.archived_cluster(&image).filter(|_| is_own) else {
+            return Ok(Duration::ZERO);
+        };
+        // This fails until a rollback has abandoned its timeline.
+        let store = self.own_store().await?;
+        let Some(last_ms) = image.abandoned_timelines().filter_map(|earlier| earlier.ended_ms).max() else {
+            return Ok(Duration::ZERO);
+        };
+        let now_ms = store_time_ms(&store, current, (self.context.new_id)()).await?;
+        // The store's times can be rounded to seconds.
+        let left_ms = (last_ms + IN_USE_MS + 1000 - now_ms).clamp(0, IN_USE_MS + 1000);
+        Ok(Duration::from_millis(left_ms.unsigned_abs()))
     }
 
     /// Erases in the current timeline and in the abandoned ones. Returns where records may remain.

@@ -153,7 +153,8 @@ pub enum Part {
 }
 
 /// Each part on the left cannot be combined with those on the right.
-const CONFLICTS: [(Part, &[Part], &str); 11] = [
+const CONFLICTS: [(Part, &[Part], &str); 12] = [
+    (Registry, &[Upgrade], "the registry needs the newest feature level"),
     (DifferentSettings, &[Upgrade], "before the newest feature level, each node follows its own settings"),
     (Standby, &[Link], "a run has one second cluster"),
     (Standby, &[Rollbacks, Clones, Takeovers], "these need the first cluster after its workloads have ended"),

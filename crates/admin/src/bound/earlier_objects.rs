@@ -2,14 +2,19 @@
 //!
 //! Must never: let the next owner of a name read the history of the earlier object.
 
+use std::collections::HashMap;
+
 use chronik_acl::Operation::{Describe, DescribeConfigs};
 use chronik_acl::{Authorizer, Binding, ResourceType};
-use chronik_admin_types::v1::{DELETE_GROUP, DELETE_TOPIC, Object};
+use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_GROUP, DELETE_TOPIC, Object, UNDELETE_TOPIC};
 use chronik_history::entry::is_made;
 use chronik_history::{Entry, ExactChange, Subject, Wanted};
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
 
 use crate::call::Call;
+
+/// How long after its deletion entries about a topic can be recorded, in milliseconds.
+const MAX_DELAY_MS: i64 = 5 * 60 * 1000;
 
 /// The caller's view for reading a period of the history. An unbound caller has none.
 pub(crate) async fn history_view(
@@ -20,9 +25,11 @@ pub(crate) async fn history_view(
     let view = call.caller.view.clone()?;
     let mut search = Search::new(&view);
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
-    let mut next_until_ms = None;
+    let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
     loop {
-        let fits = Box::new(|entry: &Entry| changed_acl(entry).is_some() || deleted(entry).is_some());
+        let fits = Box::new(|entry: &Entry| {
+            changed_acl(entry).is_some() || deleted(entry).is_some() || created(entry).is_some()
+        });
         let wanted = Wanted { since_ms, until_ms: next_until_ms, limit: usize::MAX, fits };
         let recalled = call.history.recall(wanted).await;
         recalled.entries.iter().rev().for_each(|entry| search.step_back(entry));
@@ -41,22 +48,34 @@ struct Search<'a> {
     view: &'a AclView,
     /// The rights that have existed without a break since the last entry.
     acls: Authorizer,
+    /// When each name was next given to a topic.
+    creations: HashMap<String, i64>,
     objects: EarlierObjects,
 }
 
 impl<'a> Search<'a> {
     fn new(view: &'a AclView) -> Self {
-        Self { view, acls: view.authorizer().clone(), objects: EarlierObjects::new() }
+        Self {
+            view,
+            acls: view.authorizer().clone(),
+            creations: HashMap::new(),
+            objects: EarlierObjects::new(),
+        }
     }
 
     fn step_back(&mut self, entry: &Entry) {
         if let Some(binding) = changed_acl(entry) {
             self.acls.withdraw(binding);
+        } else if let Some(topic) = created(entry) {
+            self.creations.insert(topic.to_owned(), entry.at_ms());
         } else if let Some((kind, name)) = deleted(entry) {
             let is_later =
                 |it| self.view.may(it, kind, name) && !self.acls.may(&self.view.who(), it, kind, name);
             if [Describe, DescribeConfigs].into_iter().any(is_later) {
-                self.objects.entry(kind).or_default().entry(name.to_owned()).or_insert(entry.at_ms());
+                let next_ms = self.creations.get(name).map_or(i64::MAX, |at_ms| at_ms - 1);
+                let delay_ms = if kind == ResourceType::Topic { MAX_DELAY_MS } else { 0 };
+                let last_ms = (entry.at_ms() + delay_ms).min(next_ms).max(entry.at_ms());
+                self.objects.entry(kind).or_default().entry(name.to_owned()).or_insert(last_ms);
             }
         }
     }
@@ -69,6 +88,12 @@ fn changed_acl(entry: &Entry) -> Option<&Binding> {
         Subject::Acl { binding } if !revision.values.is_empty() && !change.dry_run => Some(binding),
         _ => None,
     }
+}
+
+fn created(entry: &Entry) -> Option<&str> {
+    let Entry::Change(change) = entry else { return None };
+    let Object::Topic(name) = &change.object else { return None };
+    (is_made(change) && change.has_action(&[CREATE_TOPIC.action(), UNDELETE_TOPIC.action()])).then_some(name)
 }
 
 fn deleted(entry: &Entry) -> Option<(ResourceType, &str)> {

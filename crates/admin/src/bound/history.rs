@@ -22,10 +22,18 @@ use chronik_registry::topic_of;
 use super::{AclView, denial, groups};
 use chronik_node::base::errors::ServiceError;
 
+/// How much earlier than their entry merged requests can be, in milliseconds. They are merged for a minute.
+const MAX_MERGED_MS: i64 = 2 * 60 * 1000;
+
 /// Returns the part of an entry that a caller with this view may see. An unbound caller has no view.
 pub(crate) fn visible<'a>(view: Option<&AclView>, entry: &'a Entry) -> Option<Cow<'a, Entry>> {
     let Some(view) = view else { return Some(Cow::Borrowed(entry)) };
-    let view = &view.at(entry.at_ms());
+    let view = &match entry {
+        Entry::Change(change) if view.is_own_key(&change.key_id) => view.clone(),
+        // Repeated requests share an entry, which has the time at which it is recorded.
+        Entry::Change(change) if change.times.is_some() => view.at(change.at_ms - MAX_MERGED_MS),
+        _ => view.at(entry.at_ms()),
+    };
     Some(Cow::Owned(match entry {
         Entry::Event(original) => Entry::Event(Event { by: None, ..event(view, original)? }),
         Entry::Change(original) => Entry::Change(change(view, original)?),

@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 use std::net::UdpSocket;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use chronik_cluster::identity::DataDir;
-use chronik_config::{Formation, NodeConfig, TlsFiles};
+use chronik_config::{Formation, NodeConfig, TlsFiles, settings};
 use chronik_util::{HostPort, is_local_host, now_ms};
 use chronik_wal::disk::LocalDisk;
 use futures::future::join_all;
@@ -38,7 +38,11 @@ pub async fn check_files(config: &NodeConfig) -> Vec<Mistake> {
         Ok(tls) => mistakes.extend(check_certificates(config, &tls)),
         Err(error) => mistakes.push(Mistake::Error(error.to_string())),
     }
-    let unusable = [&config.data_dir, &config.wal_dir].into_iter().find_map(|dir| check_directory(dir));
+    let segment_dir = config.get(&settings::SEGMENT_DIR).map(PathBuf::from);
+    let unusable = [&config.data_dir, &config.wal_dir]
+        .into_iter()
+        .chain(&segment_dir)
+        .find_map(|dir| check_directory(dir));
     let foreign = || data_dir(config).identity(config.node_id).err().map(|error| error.to_string());
     mistakes.extend(unusable.or_else(foreign).map(Mistake::Error));
     mistakes
@@ -135,14 +139,15 @@ fn check_key_owners(config: &NodeConfig, tls: &PortTls) -> Option<Mistake> {
 
 /// The node creates a missing directory in the nearest one that exists.
 fn check_directory(dir: &Path) -> Option<String> {
-    let existing = dir.ancestors().find(|path| path.exists()).unwrap_or(Path::new("."));
-    let cause = if existing.is_dir() {
-        access(existing, Access::WRITE_OK | Access::EXEC_OK).err()?.to_string()
-    } else {
-        "it is no directory".to_owned()
-    };
+    let existing = dir.ancestors().find(|path| path.symlink_metadata().is_ok()).unwrap_or(Path::new("."));
+    let name = existing.display();
+    if !existing.is_dir() {
+        return Some(format!(
+            "{name} is no directory, nor a link to one; remove it, or name another directory"
+        ));
+    }
+    let cause = access(existing, Access::WRITE_OK | Access::EXEC_OK).err()?;
     Some(format!(
-        "cannot write to {}: {cause}; run the check as the node's user, or correct the directory",
-        existing.display()
+        "cannot write to {name}: {cause}; run the check as the node's user, or correct the directory"
     ))
 }

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{AuditEntry, AuditPage, AuditRecord, LIST_AUDIT};
 use chronik_common::admin::command::{CommandError, Report};
-use chronik_util::units::grouped;
+use chronik_util::units::count;
 use clap::Args;
 
 use crate::support::call::{Call, help_end};
@@ -92,7 +92,7 @@ fn action(entry: &AuditEntry) -> String {
     if entry.result != "ok" {
         but.push(entry.result.clone());
     }
-    but.extend(entry.times.map(|times| format!("{} times", grouped(times))));
+    but.extend(entry.times.map(|times| count(times, "time")));
     if but.is_empty() { entry.action.clone() } else { format!("{} ({})", entry.action, but.join(", ")) }
 }
 

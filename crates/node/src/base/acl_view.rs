@@ -28,7 +28,7 @@ pub struct AclView {
     at_ms: Option<i64>,
 }
 
-/// The names that belonged to a topic or group which the caller could not see, each with the time of that deletion.
+/// The names that belonged to a topic or group which the caller could not see, each with the last time for which they stand for it.
 pub type EarlierObjects = BTreeMap<ResourceType, BTreeMap<String, i64>>;
 
 /// Compares equal for views of the same principal, address and ACLs. It does not keep the ACLs in memory.

@@ -14,7 +14,7 @@ use chronik_config::settings;
 use chronik_kafka::{ClientBytes, RecordApi, Use};
 use chronik_metadata::{BrokerId, MetadataImage};
 use chronik_raft::GroupId;
-use chronik_status::measurements::{Measure, SeriesKey};
+use chronik_status::measurements::{Measure, SeriesKey, topic_tag};
 use chronik_status::traffic::{Meters, report};
 use chronik_util::blocking;
 use serde::{Deserialize, Serialize};
@@ -37,13 +37,27 @@ json_call!(Method::Traffic, TrafficRequest => Vec<TrafficFlow>);
 pub(super) struct TrafficState {
     meters: Meters,
     updated: Option<Instant>,
+    /// The metadata of the last update, whose topics the meters have.
+    image: Arc<MetadataImage>,
     /// The bytes by direction, principal and topic that the history has not taken yet.
     unrecorded: BTreeMap<(Measure, SeriesKey), u64>,
 }
 
 impl TrafficState {
+    /// Forgets the meters of the topics that have been deleted or replaced.
+    fn follow(&mut self, image: &Arc<MetadataImage>) {
+        let earlier = std::mem::replace(&mut self.image, image.clone());
+        if !Arc::ptr_eq(&earlier, image) {
+            let id = |image: &MetadataImage, name: &str| image.topic(name).map(|topic| topic.id);
+            self.meters.retain_topics(|name| id(&earlier, name) == id(image, name));
+        }
+    }
+
     fn count(&mut self, measure: Measure, key: SeriesKey, bytes: u64) {
-        self.meters.record_usage(measure, &key, bytes);
+        // The next owner of a deleted topic's name must not see its bytes.
+        let is_present = self.image.topic(&key.topic).is_some_and(|it| topic_tag(it.id) == key.topic_tag);
+        let topic = if is_present { &key.topic } else { OTHER_NAME };
+        self.meters.record_usage(measure, topic, &key.owner, bytes);
         *self.unrecorded.entry((measure, key)).or_default() += bytes;
     }
 }
@@ -125,7 +139,9 @@ impl StatusService {
     }
 
     pub(super) fn count_usage(&self, measure: Measure, key: SeriesKey, bytes: u64) {
-        self.past.traffic.lock().count(measure, key, bytes);
+        let mut state = self.past.traffic.lock();
+        state.follow(&self.context.metadata.image());
+        state.count(measure, key, bytes);
     }
 
     /// Returns the bytes in and out since the last call.
@@ -143,6 +159,7 @@ impl StatusService {
             (self.context.groups.take_sent_bytes(), self.records.take_forwarded_bytes());
         let (image, ranges) =
             (self.context.metadata.image(), self.context.live_config.get().get(&settings::CLIENT_RACKS));
+        state.follow(&image);
         for client in &clients {
             for ((id, api), bytes) in &client.topics {
                 let measure = match api {

@@ -63,6 +63,11 @@ impl Series<'_> {
         selected.filter_map(move |(step, value)| Some((start_ms + step * step_ms, value?)))
     }
 
+    /// Whether it is of an earlier topic, whose name another one has now.
+    pub(super) fn is_replaced(&self, image: &MetadataImage) -> bool {
+        image.topic(self.topic).is_some_and(|topic| topic_tag(topic.id) != self.stored.topic_tag)
+    }
+
     pub(super) fn sum(&self) -> u64 {
         self.values().fold(0, |sum, (_, value)| sum.saturating_add(value))
     }

@@ -161,6 +161,8 @@ impl Reader<'_> {
                 None => drop(unsized_topics.insert(topic)),
             }
         }
+        // The sizes of the present are those of the present topics.
+        let is_present = end_ms >= self.now_ms - STEP_MS;
         while end_ms > self.now_ms - RETENTION_MS && !(remainders.is_empty() && unsized_topics.is_empty()) {
             let is_recent = self.step_at(end_ms) == STEP_MS;
             let start = round_down(
@@ -169,6 +171,9 @@ impl Reader<'_> {
             );
             let mut written = BTreeMap::<String, BTreeMap<String, u64>>::new();
             self.scan(&(start..end_ms), &[Measure::BytesIn], only, |series| {
+                if is_present && series.is_replaced(self.image) {
+                    return;
+                }
                 if remainders.contains_key(series.topic) {
                     update(&mut written, series.topic, |it| {
                         update(it, series.owner, |sum| *sum += series.sum());

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{OTHER_NAME, TrafficFlow, TrafficKind, TrafficPath};
 
-use crate::measurements::{Measure, SeriesKey};
+use crate::measurements::Measure;
 
 /// After this time, traffic counts half as much in a rate.
 const HALF_LIFE: Duration = Duration::from_mins(1);
@@ -87,12 +87,19 @@ impl Meters {
     }
 
     /// Records the bytes that a principal has written to a topic or read from it.
-    pub fn record_usage(&mut self, measure: Measure, key: &SeriesKey, bytes: u64) {
-        for (table, name) in self.usage.iter_mut().zip([&key.topic, &key.owner]) {
+    pub fn record_usage(&mut self, measure: Measure, topic: &str, principal: &str, bytes: u64) {
+        for (table, name) in self.usage.iter_mut().zip([topic, principal]) {
             let others = |(measure, _): &(Measure, String)| (*measure, OTHER_NAME.into());
-            let meter = meter(table, MAX_USAGE_COUNTERS, (measure, name.clone()), others);
+            let meter = meter(table, MAX_USAGE_COUNTERS, (measure, name.to_owned()), others);
             (meter.bytes, meter.idle) = (meter.bytes + bytes, Duration::ZERO);
         }
+    }
+
+    /// Forgets the other topics.
+    pub fn retain_topics(&mut self, keep: impl Fn(&str) -> bool) {
+        self.flows.retain(|path, _| path.topic.as_deref().is_none_or(&keep));
+        self.topics.retain(|(_, name), _| keep(name));
+        self.usage[0].retain(|(_, name), _| keep(name));
     }
 
     /// The flows of one topic, or all flows.

@@ -127,7 +127,8 @@ impl CheckArgs {
         let all = Outcome { allowed, principal: self.principal, host: self.host, checks, commands };
         let denied =
             || all.checks.iter().filter(|check| !check.decision.allowed).map(Check::subject).collect();
-        let report = call.report("AclCheck", &all, |width| describe(&all, width), denied)?;
+        let report =
+            call.report("AclCheck", &all, |width| describe(&all, client.is_bound(), width), denied)?;
         Ok(report.with_exit_code(if allowed { 0 } else { DENIED }))
     }
 
@@ -291,7 +292,7 @@ impl Check {
     }
 }
 
-fn describe(all: &Outcome, width: Option<u16>) -> String {
+fn describe(all: &Outcome, is_bound: bool, width: Option<u16>) -> String {
     let mut out = String::new();
     match all.host {
         Some(host) => line(&mut out, format_args!("{} from {host}:", all.principal)),
@@ -315,7 +316,8 @@ fn describe(all: &Outcome, width: Option<u16>) -> String {
         paragraph(&mut out, format_args!("To allow this:"));
     }
     for command in &all.commands {
-        line(&mut out, format_args!("  {command}"));
+        let actor = if is_bound { "an administrator can run " } else { "" };
+        line(&mut out, format_args!("  {actor}{command}"));
     }
     if all.checks.iter().any(|check| check.decision.reason == AclReason::DenyAcl) {
         hanging(
@@ -427,7 +429,11 @@ mod tests {
                 is_by_cluster: false,
                 decision,
             };
-            describe(&Outcome { allowed, principal, host: None, checks: vec![check], commands }, Some(80))
+            describe(
+                &Outcome { allowed, principal, host: None, checks: vec![check], commands },
+                false,
+                Some(80),
+            )
         });
         insta::assert_snapshot!("acl_check", screens.join("---\n"));
     }
