@@ -168,12 +168,15 @@ faust() {
 old_clients() {
     local name version
     rm -rf .deps/old-clients
+    # The oldest confluent-kafka has no build for a later Python.
+    conda_packages .deps/old-clients/python python=3.11 pip
     grep -v '^#' clients/old-versions.txt | while read -r name version; do
         if [ "$name" = kafka-clients ]; then
             mvn --quiet --batch-mode -Dstyle.color=never dependency:copy "-Dartifact=org.apache.kafka:$name:$version" \
                 "-DoutputDirectory=$PWD/.deps/old-clients/$name-$version" </dev/null
         else
-            .venv/bin/pip install --quiet --disable-pip-version-check --target ".deps/old-clients/$name-$version" "$name==$version"
+            .deps/old-clients/python/bin/python -m pip install --quiet --disable-pip-version-check --root-user-action ignore \
+                --target ".deps/old-clients/$name-$version" "$name==$version"
         fi
     done
 }

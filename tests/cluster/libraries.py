@@ -7,7 +7,6 @@ import itertools
 import json
 import pathlib
 import subprocess
-import sys
 import threading
 from collections.abc import Iterator, Sequence
 from typing import Any
@@ -78,7 +77,7 @@ def all_libraries(bootstrap: str, authority: str, directory: pathlib.Path) -> It
             java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", f"{folder}/*:{jars}"]
             yield Library(folder.name, [*java, *program], retries=version not in JAVA_WITHOUT_RETRIES)
         else:
-            yield Library(folder.name, stream("env", f"PYTHONPATH={folder}", sys.executable, PYTHON / "confluent.py"))
+            yield Library(folder.name, stream("env", f"PYTHONPATH={folder}", folder.parent / "python/bin/python", PYTHON / "confluent.py"))
 
 
 class Application:

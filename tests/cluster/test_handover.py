@@ -6,6 +6,8 @@ CHRONIK_HANDOVERS=N   how often each partition's leadership changes hands (60)
 
 import concurrent.futures
 import os
+import threading
+import time
 
 import checker
 import cluster as clusters
@@ -112,3 +114,34 @@ def test_no_record_is_doubled_when_the_pipeline_of_a_producer_meets_two_leaders(
     for partition in range(PARTITIONS):
         assert epochs(fresh_cluster, topic, partition) == {0}, "nobody was told of gaps, as the producer made none"
     print(f"{checker.verify(load)} records through {HANDOVERS * PARTITIONS} changes of leader", flush=True)
+
+
+def test_a_batch_that_a_transfer_rejects_gets_the_next_leader(patient_cluster, topic):
+    """Without it, franz-go pauses the partition until it may request metadata again, for up to five seconds."""
+    checker.create(patient_cluster, topic, 1)
+    rejections, stop = [], threading.Event()
+
+    def produce(node):
+        with wire.Connection(node.address) as connection:
+            while not stop.is_set():
+                began = time.monotonic()
+                result = connection.produce(topic, 0, wire.record_batch([b"x"]))
+                if result.error == wire.NOT_LEADER_OR_FOLLOWER:
+                    rejections.append((result.leader not in (None, node.id), time.monotonic() - began))
+                    return
+
+    for _ in range(5):
+        leader = patient_cluster.node(patient_cluster.partitions(topic)[0].leader)
+        successor = next(node for node in patient_cluster.nodes if node is not leader)
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            producers = [pool.submit(produce, leader) for _ in range(4)]
+            done = leader.ctl("partition", "transfer-leader", f"{topic}-0", "--to", successor.id)
+            if done.returncode != 0:
+                stop.set()
+            for producer in producers:
+                producer.result()
+        assert done.returncode == 0, done.stderr
+        until(lambda: patient_cluster.partitions(topic)[0].leader == successor.id, "all nodes know the leader")  # noqa: B023
+        patient_cluster.wait_in_sync(topic)
+    # On a busy machine, the node's wait for the next leader can end first.
+    assert len(rejections) == 20 and all(is_redirected or seconds >= 0.25 for is_redirected, seconds in rejections), rejections

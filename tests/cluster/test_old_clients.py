@@ -3,7 +3,6 @@
 import os
 import re
 import subprocess
-import sys
 import types
 
 import cluster as clusters
@@ -32,7 +31,7 @@ def test_a_client_reads_what_it_has_committed(subscribed, topic, name, version):
         (logging,) = (TESTS / ".deps/kafka").glob("slf4j-api-*.jar")
         command = ["java", "-XX:TieredStopAtLevel=1", "-cp", f"{folder}/*:{logging}", TESTS / "clients/java/RoundTrip.java"]
     else:
-        command = [sys.executable, PYTHON / "round_trip.py"]
+        command = [folder.parent / "python/bin/python", PYTHON / "round_trip.py"]
     command, environment = [*command, subscribed.bootstrap, topic], os.environ | {"PYTHONPATH": str(folder)}
     done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=SECONDS)
     assert (done.returncode, done.stdout.splitlines()) == (0, [version, "first", "second"]), done.stderr

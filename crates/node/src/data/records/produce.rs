@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::{BoxFuture, OptionFuture, join_all};
 use kafka_protocol::error::ResponseError;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::forwarding::{ForwardedBatch, ForwardedOutcome};
@@ -23,7 +24,7 @@ use crate::data::transaction_registrar::Writer;
 use chronik_cluster::calls::PeerError;
 use chronik_cluster::now_ms;
 use chronik_kafka::backend::{
-    Appended, Failure, InTransaction, ProduceBatch, ProduceOptions, ProduceOutcome,
+    Appended, Failure, InTransaction, LeaderHint, ProduceBatch, ProduceOptions, ProduceOutcome,
 };
 use chronik_log::{Author, BatchHeader, Codec, Compression, Limits, Rules, Sequenced};
 use chronik_metadata::{Topic, incoming, max_message_bytes, min_insync_replicas};
@@ -31,6 +32,9 @@ use chronik_partition::{AppendError, LivePartition};
 use chronik_raft::GroupId;
 use chronik_util::clock::system_ms;
 use chronik_vitals::CommitWait;
+
+/// How long the rejection of a batch waits for the next leader. A transfer takes a few milliseconds.
+const SUCCESSOR_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// What a producer asks to append.
 pub(super) struct Offered {
@@ -140,6 +144,8 @@ impl Records {
             Route::Here(submitted) => ProduceOutcome { result: submitted.result().await, leader: None },
             Route::Elsewhere(outcome) => outcome.await,
         };
+        let is_rejected =
+            matches!(&outcome.result, Err(Failure { error: ResponseError::NotLeaderOrFollower, .. }));
         *slot = Slot::Done(match routed.sequenced.filter(|_| is_out_of_order(&outcome)) {
             Some(batch) if conn.reports_out_of_order(routed.group, batch) => outcome,
             Some(_) => self.send_again(routed.group),
@@ -148,6 +154,21 @@ impl Records {
                 outcome
             }
         });
+        if is_rejected && let Slot::Done(outcome) = slot {
+            outcome.leader = self.next_leader(routed.group).await;
+        }
+    }
+
+    /// The leader for a rejected batch. While this node transfers the leadership, that is its successor. A client that gets no
+    /// other leader must request metadata, which franz-go does only every five seconds.
+    async fn next_leader(&self, group: GroupId) -> Option<LeaderHint> {
+        let me = self.context.id();
+        if self.context.leadership(group).is_some_and(|led| led.leader == me) {
+            self.context
+                .wait_for_leadership(group, Instant::now() + SUCCESSOR_TIMEOUT, |led| led.leader != me)
+                .await;
+        }
+        self.hint(group)
     }
 
     fn forward_or_redirect(
