@@ -164,3 +164,18 @@ def test_a_pause_outlasts_its_members_and_a_restart_of_the_coordinator(tmp_path)
                 partly = terminal.run("chronikctl group resume billing --topic orders")
                 keep("group resume", [partly, terminal.run("chronikctl group resume billing")], known)
                 until(lambda: sorted(member.read) == [(0, 4), (0, 5), (1, 5)], lambda: f"it reads on: {member.read}", SECONDS)
+
+
+@pytest.mark.slow
+def test_a_skip_needs_the_partition_if_a_consumer_is_stuck_on_several():
+    with clusters.Cluster(1, settings=clusters.UNHURRIED | {"broker": QUICK}) as single:
+        (node,) = single.nodes
+        checker.create(single, "orders", 2, replication=1)
+        produce(single, "orders", (0, 1), 4)
+        assert node.ctl("group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--yes").returncode == 0
+
+        def skip():
+            return node.ctl("group", "skip", "billing", "--dry-run")
+
+        until(lambda: "stuck on several partitions" in " ".join(skip().stderr.split()), lambda: f"it is rejected: {skip()}", 120, 1)
+        assert node.ctl("group", "skip", "billing", "orders-1", "--yes").returncode == 0

@@ -242,7 +242,7 @@ impl Gathered {
                 kind: like.kind,
                 changes: changes.take(like.kind, topics),
                 cause: cause.clone(),
-                ..Event::of_partitions(touched, in_words(like.kind, &from, &to))
+                ..Event::of_partitions(touched, in_words(like.kind, &from, &to, cause.is_some()))
             }
         };
         topics.chunks(TOPICS_AT_ONCE).map(&mut event).collect()
@@ -250,10 +250,12 @@ impl Gathered {
 }
 
 /// Describes the change for people.
-fn in_words(kind: EventKind, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>) -> String {
+fn in_words(kind: EventKind, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>, has_cause: bool) -> String {
     let [lost, has] = [from, to].map(|ids| named_nodes(&ids.iter().copied().collect::<Vec<_>>()));
     match kind {
-        EventKind::LeaderLost => format!("no leader after losing {lost}"),
+        EventKind::LeaderLost if has_cause => format!("no leader after losing {lost}"),
+        // A leader that is up also steps down if it loses its majority.
+        EventKind::LeaderLost => format!("no leader any more; it was {lost}"),
         EventKind::LeaderChanged if from == to => format!("{has} elected again"),
         EventKind::LeaderChanged => format!("leader {lost} → {has}"),
         EventKind::IsrShrank => format!("{lost} out of sync"),

@@ -88,7 +88,7 @@ impl Stops {
         );
         if self.stops.len() > 1 {
             text = format!(
-                "{text} It has such a record ahead in {} too.",
+                "{text} It has a record with another schema, or without one, ahead in {} too.",
                 count(self.stops.len() as u64 - 1, "other partition")
             );
         }

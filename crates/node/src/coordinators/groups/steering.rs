@@ -7,8 +7,8 @@ use chronik_admin_types::ErrorCode::{
     NothingToSkip, OffsetMoved, StreamsGroup, UnstableOffsets, UnsteerableClient,
 };
 use chronik_admin_types::v1::{
-    GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest, ResetOffsetsRequest,
-    ResetTo, SkipRecordsRequest,
+    GroupPartition, GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
+    ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
@@ -268,16 +268,28 @@ impl ConsumerGroups {
             .partitions
             .iter()
             .filter(|p| detail.share.is_none() && !is_paused(report, &p.topic, p.partition));
-        let name = detail.summary.stuck_on.or_else(|| stuck_on(waiting, chronik_cluster::now_ms()));
-        let stuck =
-            detail.partitions.into_iter().find(|p| name == Some(format!("{}-{}", p.topic, p.partition)));
-        stuck.map(|stuck| (stuck.topic, stuck.partition)).ok_or_else(|| {
-            conflict(
-                NotStuck,
-                format!("group '{}' is not stuck on any partition", shortened(group)),
-                "name the partition, such as orders-3",
-            )
-        })
+        let now_ms = chronik_cluster::now_ms();
+        let name = detail.summary.stuck_on.clone().or_else(|| stuck_on(waiting.clone(), now_ms));
+        let stuck = detail.partitions.iter().find(|p| name == Some(format!("{}-{}", p.topic, p.partition)));
+        let (group, hint) = (shortened(group), "name the partition, such as orders-3");
+        let stuck = stuck.ok_or_else(|| {
+            conflict(NotStuck, format!("group '{group}' is not stuck on any partition"), hint)
+        })?;
+        // One bad record stops all partitions of a consumer, and the others have only good ones.
+        if let Some(other) =
+            stuck_on(waiting.filter(|it| *it != stuck && it.member_id == stuck.member_id), now_ms)
+        {
+            let GroupPartition { topic, partition, .. } = stuck;
+            let detail = format!(
+                "group '{group}' is stuck on several partitions of one consumer, such as {topic}-{partition} and {other}"
+            );
+            return Err(invalid(
+                InvalidRequest,
+                detail,
+                "name the partition of the record that the consumer fails on",
+            ));
+        }
+        Ok((stuck.topic.clone(), stuck.partition))
     }
 
     /// Stores new offsets. If they are `relative` to the committed ones, those must not have changed.

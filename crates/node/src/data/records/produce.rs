@@ -163,7 +163,7 @@ impl Records {
     /// other leader must request metadata, which franz-go does only every five seconds.
     async fn next_leader(&self, group: GroupId) -> Option<LeaderHint> {
         let me = self.context.id();
-        if self.context.leadership(group).is_some_and(|led| led.leader == me) {
+        if self.context.liveness.advertised_leadership(group).is_some_and(|led| led.leader == me) {
             self.context
                 .wait_for_leadership(group, Instant::now() + SUCCESSOR_TIMEOUT, |led| led.leader != me)
                 .await;

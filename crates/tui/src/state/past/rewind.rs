@@ -28,6 +28,7 @@ impl Past {
         let undone: Vec<&Event> = if is_before { undone.collect() } else { Vec::new() };
         let mut partitions = self.partitions(now, moment);
         undo_partitions(&mut partitions, &undone);
+        restore_isrs(&mut partitions, journal, moment);
         let partitions: Vec<_> = partitions.into_iter().map(Arc::new).collect();
         let mut nodes = self.steps.nodes_at(moment).unwrap_or(&now.nodes).clone();
         undo_nodes(&mut nodes, &undone);
@@ -200,6 +201,36 @@ fn undo_nodes(nodes: &mut [NodeView], events: &[&Event]) {
 }
 
 /// Returns the worst state that is true of a partition, by the same rules as the server.
+/// A partition that is leaderless now has no ISR from which changes could be undone. It had that of its last earlier change,
+/// or else all its replicas.
+fn restore_isrs(partitions: &mut [PartitionView], journal: &Journal, moment: i64) {
+    let lacks_isr = |view: &&mut PartitionView| view.leader.is_some() && view.isr.is_empty();
+    let mut lacking: HashMap<(String, i32), &mut PartitionView> = partitions
+        .iter_mut()
+        .filter(lacks_isr)
+        .map(|view| ((view.topic.clone(), view.partition), view))
+        .collect();
+    let set = |view: &mut PartitionView, isr: Vec<i32>| {
+        view.isr = isr;
+        view.state = state(view);
+    };
+    let earlier =
+        journal.events.iter().filter(|event| event.at_ms <= moment).flat_map(|event| &event.changes);
+    for change in earlier.filter(|change| !change.isr.is_empty()) {
+        if lacking.is_empty() {
+            return;
+        }
+        for (topic, ranges) in &change.partitions {
+            for view in indexes(ranges).filter_map(|index| lacking.remove(&(topic.clone(), index))) {
+                set(view, change.isr.clone());
+            }
+        }
+    }
+    for view in lacking.into_values() {
+        set(view, view.replicas.clone());
+    }
+}
+
 fn state(view: &PartitionView) -> PartitionState {
     let in_sync = view.isr.len();
     match () {
@@ -237,5 +268,26 @@ fn nothing(topic: &str, partition: i32) -> PartitionView {
         difference: None,
         uncompacted_bytes: None,
         raft: None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_partition_that_has_lost_its_leader_since_had_its_last_known_isr() {
+        let led = |index| PartitionView {
+            leader: Some(1),
+            replicas: vec![1, 2],
+            min_isr: 1,
+            ..nothing("a", index)
+        };
+        let shrank = serde_json::json!({ "id": "1", "at_ms": 5, "kind": "isr_shrank", "object": "a-1", "message": "",
+            "changes": [{ "partitions": { "a": "1" }, "isr_before": [1, 2], "isr": [1] }] });
+        let (mut partitions, mut journal) = ([led(0), led(1)], Journal::default());
+        journal.events.push_back(serde_json::from_value(shrank).unwrap());
+        restore_isrs(&mut partitions, &journal, 10);
+        assert_eq!(partitions.map(|it| it.state), [PartitionState::Healthy, PartitionState::UnderReplicated]);
     }
 }
