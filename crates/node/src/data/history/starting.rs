@@ -42,14 +42,17 @@ impl History {
         let (id, image) = (self.context.id(), self.context.metadata.image());
         let event = |at_ms, object, message| Event { at_ms, ..self.recorder.event(object, message) };
         let mut events = Vec::new();
-        if let Some((_, at_ms)) = image.recovered_from().filter(|(node, _)| *node == id) {
+        if let Some((_, at_ms)) = image
+            .recovered_from()
+            .filter(|(node, at_ms)| *node == id && *at_ms >= started_ms - MAX_RECOVERY_AGE_MS)
+        {
             let cause = match image.snapshot_recovery() {
                 Some(_) => "a restore of snapshots or a loss of quorum",
                 None => "a loss of quorum",
             };
             let message = format!("the metadata was recovered from node {id} after {cause}");
             let recorded = self.recorded_events(at_ms, MAX_EVENTS, |it| it.object == Object::Cluster).await?;
-            if at_ms >= started_ms - MAX_RECOVERY_AGE_MS && recorded.iter().all(|it| it.at_ms != at_ms) {
+            if recorded.iter().all(|it| it.at_ms != at_ms) {
                 events.push(event(at_ms, Object::Cluster, message));
             }
         }
