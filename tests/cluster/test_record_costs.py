@@ -167,7 +167,7 @@ def test_malformed_message_pack_writes_nothing(single, topic):
         assert (rejected.value.code, json.load(rejected.value)["code"]) == (400, "invalid_request")
     with pytest.raises(urllib.error.HTTPError) as rejected:
         post_message_pack(single.nodes[0], f"/admin/v1/topics/{topic}/records/write", msgpack.packb(request | {"partition": "x"}))
-    assert "partition: expected" in json.load(rejected.value)["detail"]
+    assert "request body: partition: " in json.load(rejected.value)["detail"]
     assert values(single, "consume", topic) == []
 
 

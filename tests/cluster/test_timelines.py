@@ -9,6 +9,7 @@ import builds
 import checker
 import cluster as clusters
 import pytest
+import wire
 import test_snapshots
 import wire
 from linking import ctl, findings, producer_of, send, values
@@ -64,7 +65,8 @@ def wait_archived(cluster, records):
         return plan.returncode == 0 and json.loads(plan.stdout)["topics"][0]["records"]
 
     until(lambda: all(restorable(topic) == records for topic in TOPICS), "all is archived", SECONDS, 0.5)
-    until(lambda: ctl(cluster, "backup", "verify", "tiered")["topics"][0]["compared"] == 0, "all is tiered", SECONDS, 0.5)
+    with wire.Connection(cluster.nodes[0].address) as connection:
+        until(lambda: connection.local_log_start("tiered", 0) == records, "all is tiered", SECONDS, 0.5)
 
 
 def kinds(cluster, topic):

@@ -32,7 +32,8 @@ async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
     });
     let health =
         Reply::ok(&serde_json::json!({ "verdict": "critical", "node_id": 1, "findings": [finding] }));
-    let node = FakeNode::with(vec![Reply::ok(&wounded()), Reply::problem(404, "not_found"), health]).await;
+    let absent = || Reply::problem(404, "not_found");
+    let node = FakeNode::with(vec![Reply::ok(&wounded()), absent(), absent(), health]).await;
     let report = status(&[node.url()]).await.unwrap();
     let fault = "\nWarning: health reports wal_volume_failed for node 3.\n";
     let next = format!("{fault}\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
