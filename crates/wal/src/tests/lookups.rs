@@ -20,7 +20,11 @@ fn an_entry_has_a_file_once_it_is_durable_and_until_it_is_purged() {
     let (go, wait) = mpsc::channel::<()>();
     let vote = Vote { term: 1, leader: 1, committed: false };
     // Blocks the writer in a callback until the test lets it go on.
-    wal.group(9).save_vote(vote, Box::new(move |_| assert!(wait.recv().is_err()))).unwrap();
+    let (enter, entered) = mpsc::channel();
+    let block = move |_| assert!(enter.send(()).is_ok() && wait.recv().is_err());
+    wal.group(9).save_vote(vote, Box::new(block)).unwrap();
+    // Otherwise the entry could share the flush of the vote.
+    entered.recv().unwrap();
     let (sender, receiver) = mpsc::channel();
     log.append(vec![entry(1, 0, 1, b"abc")], Box::new(move |result| sender.send(result).unwrap())).unwrap();
     assert_eq!((log.file_of(0), log.bytes(0..1)), (None, 3));
