@@ -77,7 +77,8 @@ def all_libraries(bootstrap: str, authority: str, directory: pathlib.Path) -> It
             java = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", f"{folder}/*:{jars}"]
             yield Library(folder.name, [*java, *program], retries=version not in JAVA_WITHOUT_RETRIES)
         else:
-            yield Library(folder.name, stream("env", f"PYTHONPATH={folder}", folder.parent / "python/bin/python", PYTHON / "confluent.py"))
+            python = folder.parent / "python/bin/python"
+            yield Library(folder.name, stream("env", f"PYTHONPATH={folder}", python, PYTHON / "confluent.py"))
 
 
 class Application:

@@ -131,7 +131,7 @@ def test_a_rollback_reuses_the_logs_after_a_failed_start_and_can_be_repeated(top
             expected.append(word)
             assert words(cluster, topic) == expected
         assert one.identity()["cluster_id"] == cluster_id
-        until(lambda: "after a restore of snapshots" in one.ctl("events", "--object", "cluster").stdout, "the rollback is an event", 60)
+        until(lambda: "after a restore of snapshots" in one.ctl("events", "--object", "cluster").stdout, "it is an event", 60)
         assert not any("move step timed out" in node.log_text() for node in cluster.nodes), "a new voter was throttled"
 
 

@@ -177,5 +177,5 @@ def test_a_skip_needs_the_partition_if_a_consumer_is_stuck_on_several():
         def skip():
             return node.ctl("group", "skip", "billing", "--dry-run")
 
-        until(lambda: "stuck on several partitions" in " ".join(skip().stderr.split()), lambda: f"it is rejected: {skip()}", 120, 1)
+        until(lambda: "stuck on several partitions" in " ".join(skip().stderr.split()), lambda: f"an error: {skip()}", 120, 1)
         assert node.ctl("group", "skip", "billing", "orders-1", "--yes").returncode == 0

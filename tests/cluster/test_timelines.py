@@ -9,7 +9,6 @@ import builds
 import checker
 import cluster as clusters
 import pytest
-import wire
 import test_snapshots
 import wire
 from linking import ctl, findings, producer_of, send, values
