@@ -566,10 +566,10 @@ fn without_a_quorum_a_question_is_put_again_for_what_one_node_knows() {
         let printed = std::str::from_utf8(&output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(0), "{command}: {printed}");
         assert!(printed.contains("may be stale"), "{command}: {printed}");
-        let expected = [format!("GET /admin/v1/{path}"), format!("GET /admin/v1/{path}?consistency=stale")];
-        // `node list` also requests the findings.
-        let lists: Vec<_> = node.requests().into_iter().filter(|it| it != "GET /admin/v1/health").collect();
-        assert_eq!(lists, expected);
+        let mut expected =
+            vec![format!("GET /admin/v1/{path}"), format!("GET /admin/v1/{path}?consistency=stale")];
+        expected.extend((command == "node list").then(|| "GET /admin/v1/health".to_owned()));
+        assert_eq!(node.requests(), expected);
     }
 }
 
