@@ -1,7 +1,7 @@
 //! Required work proceeds while sorting pauses, and sorting's outdated copies never replace its results.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use proptest::prelude::*;
@@ -61,8 +61,11 @@ impl Node {
         Self { wal, disk, clock }
     }
 
-    /// Writes a WAL file with so many committed entries of each group.
+    /// Writes a WAL file with so many committed entries of each group. The writer waits in a callback until all are
+    /// queued: each flush takes space, so the entries might not fit if the scheduler chose the number of flushes.
     fn write_file(&self, entries: u64, size: usize) {
+        let (queued, all_queued) = mpsc::channel::<()>();
+        self.wal.group(0).settle(Box::new(move |_| all_queued.recv().unwrap())).unwrap();
         for log in (0..entries * GROUPS).map(|turn| self.wal.group(turn % GROUPS)) {
             let (term, index) = (self.wal.tail_file(), log.state().next_index());
             log.append(vec![entry(term, index, 1, &vec![index as u8; size])], Box::new(drop)).unwrap();
@@ -70,6 +73,7 @@ impl Node {
         for log in (0..GROUPS).map(|group| self.wal.group(group)) {
             log.save_committed(log.state().last.unwrap()).unwrap();
         }
+        queued.send(()).unwrap();
         durably(|done| self.wal.group(0).settle(done));
         seal(&self.wal);
     }
