@@ -153,8 +153,7 @@ pub enum Part {
 }
 
 /// Each part on the left cannot be combined with those on the right.
-const CONFLICTS: [(Part, &[Part], &str); 12] = [
-    (Registry, &[Upgrade], "the registry needs the newest feature level"),
+const CONFLICTS: [(Part, &[Part], &str); 11] = [
     (DifferentSettings, &[Upgrade], "before the newest feature level, each node follows its own settings"),
     (Standby, &[Link], "a run has one second cluster"),
     (Standby, &[Rollbacks, Clones, Takeovers], "these need the first cluster after its workloads have ended"),

@@ -85,8 +85,11 @@ struct Leaf<'a> {
 }
 
 /// A statement that something is missing.
+#[derive(Default)]
 struct Marker {
     names_nodes: bool,
+    /// Whether it only states that counts may be too high.
+    is_upper_bound: bool,
     scope: Scope,
 }
 
@@ -136,7 +139,10 @@ impl Rules {
             for item in items.iter().filter(|item| !item.is_null()) {
                 let names_nodes = field.ends_with("nodes");
                 let scope = if names_nodes { scope.clone() } else { scope.narrowed(item) };
-                content.markers.insert(format!("{path} {item}"), Marker { names_nodes, scope });
+                content.markers.insert(
+                    format!("{path} {item}"),
+                    Marker { names_nodes, is_upper_bound: field == "is_upper_bound", scope },
+                );
             }
             return;
         }
@@ -204,14 +210,14 @@ pub fn judge(
         let detail = format!("the error {} does not name the fault: {}", response.status, response.body);
         return Err(Mismatch { field: code.to_owned(), detail });
     }
-    let [ignore, only, markers, optional, by_partition, completeness] =
-        ["ignore", "only", "markers", "optional", "by-partition", "complete-with"]
+    let [ignore, only, markers, optional, by_partition, completeness, bounded] =
+        ["ignore", "only", "markers", "optional", "by-partition", "complete-with", "bounded"]
             .map(|it| operation.words(it));
     let rules = Rules { ignore, only, markers };
     let (expected, mut actual) = (rules.content(&reference.body), rules.content(&response.body));
     actual.markers.retain(|path, _| !expected.markers.contains_key(path));
     for field in completeness.into_iter().filter(|field| response.body[field].is_null()) {
-        actual.markers.insert(format!("no {field}"), Marker { names_nodes: false, scope: Scope::default() });
+        actual.markers.insert(format!("no {field}"), Marker::default());
     }
     let may_grow = operation.has("grows");
     let has_leaders = has_leaders && !operation.has("by-node");
@@ -225,8 +231,16 @@ pub fn judge(
         is_partial = true;
         let is_optional = optional.contains(&leaf.field) || optional.contains(&"*");
         let nodes_explain = !has_leaders && !by_partition.contains(&leaf.field);
-        let explains =
-            |marker: &Marker| (nodes_explain || !marker.names_nodes) && marker.scope.overlaps(&leaf.scope);
+        let is_too_low = before
+            .and_then(Value::as_i64)
+            .zip(now.and_then(Value::as_i64))
+            .is_some_and(|(before, now)| now < before);
+        let bounds_explain = bounded.contains(&leaf.field) && !is_too_low;
+        let explains = |marker: &Marker| {
+            (nodes_explain || !marker.names_nodes)
+                && (bounds_explain || !marker.is_upper_bound)
+                && marker.scope.overlaps(&leaf.scope)
+        };
         let is_explained = (now.is_none() && is_optional) || actual.markers.values().any(explains);
         if !is_explained {
             let [before, now] = [before, now].map(|it| it.map_or_else(|| "absent".into(), Value::to_string));
@@ -277,8 +291,7 @@ mod tests {
     use super::*;
 
     fn verdict(status: u64, body: Value, has_leaders: bool) -> Option<Verdict> {
-        let text =
-            "[reads]\n  markers missing_* unavailable\n  ignore leader\n  optional lag\nGET groups/billing";
+        let text = "[reads]\n  markers missing_* unavailable is_upper_bound\n  bounded lag\n  ignore leader\n  optional lag\nGET groups/billing";
         let partitions =
             json!([{"topic": "a", "partition": 0, "lag": 1}, {"topic": "a", "partition": 1, "lag": 2}]);
         let reference = json!({"lag": 3, "leader": 1, "partitions": partitions});
@@ -299,6 +312,18 @@ mod tests {
         assert_eq!(short("unavailable", json!([]), false), None);
         assert_eq!(short("missing_nodes", json!([2]), false), Some(Verdict::Partial));
         assert_eq!(short("missing_nodes", json!([2]), true), None);
+    }
+
+    #[test]
+    fn an_upper_bound_explains_only_a_higher_count() {
+        let with = |lag: i64, extra: Value| {
+            let bounded =
+                json!({"topic": "a", "partition": 1, "lag": lag, "is_upper_bound": true, "committed": extra});
+            let partitions = json!([{"topic": "a", "partition": 0, "lag": 1}, bounded]);
+            verdict(200, json!({"lag": 1 + lag, "partitions": partitions}), true)
+        };
+        assert_eq!(with(5, Value::Null), Some(Verdict::Partial));
+        assert_eq!((with(1, Value::Null), with(5, 7.into())), (None, None));
     }
 
     #[test]

@@ -198,7 +198,9 @@ impl Run {
             let is_partial =
                 change.has("divisible") && matches!(verdict, Ok(Verdict::Partial | Verdict::Cautious));
             self.note(world, change, &name, &response, verdict);
-            if !response.is_success() || is_partial {
+            let has_ended =
+                !situation.is_transfer() && change.words("ends-with").contains(&&*fault.victim.to_string());
+            if !response.is_success() || is_partial || has_ended {
                 continue;
             }
             for (check, effect) in change.checks.iter().zip(effects) {

@@ -1,6 +1,10 @@
 //! The [clients of the schema registry](crate::clients::archive::schemas).
 
+use std::time::Duration;
+
+use chronik_metadata::LEVELS;
 use tokio::task::JoinHandle;
+use tokio::time::sleep;
 
 use super::Workload;
 use crate::clients::archive::schemas::Schemas;
@@ -17,6 +21,14 @@ impl Registry {
     pub fn start(world: &mut World, schemas: Schemas) -> Self {
         let (running, mut session) = (schemas.clone(), world.session("registrar"));
         let task = world.clients.spawn(async move {
+            // In a run with an upgrade, the faults decide when the cluster reaches a level with a registry.
+            while session
+                .call_any(async |node| node.image())
+                .await
+                .is_none_or(|it| it.level() < LEVELS.newest)
+            {
+                sleep(Duration::from_secs(1)).await;
+            }
             running.clone().prepare(session.fork()).await?;
             running.work(session).await.map(drop)
         });
