@@ -5,14 +5,13 @@ import contextlib
 import itertools
 import shutil
 import statistics
-import sys
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from chronikbench import calls, machine, threads
-from chronikbench.operations import parse_with_programs, positive
+from chronikbench.operations import exit_code_of, parse_with_programs, positive
 from chronikbench.process import allow_many_files, cpu_seconds_of, output_of
 from chronikbench.systems.chronik import Chronik
 
@@ -150,13 +149,7 @@ def main() -> int:
     if options.topics > options.partitions:
         parser.error("--topics exceeds --partitions")
     allow_many_files()
-    options.data_dir.mkdir(parents=True, exist_ok=True)
-    try:
-        run(options)
-    except (Failed, OSError) as failure:
-        print(f"Failed: {failure}", file=sys.stderr)
-        return 1
-    return 0
+    return exit_code_of(run, options)
 
 
 if __name__ == "__main__":

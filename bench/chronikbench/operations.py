@@ -229,6 +229,17 @@ def parse_with_programs(parser: argparse.ArgumentParser, *tools: str) -> argpars
     return options
 
 
+def exit_code_of(run: Callable[[argparse.Namespace], None], options: argparse.Namespace) -> int:
+    """Creates the data directory, runs a benchmark, and reports its failure."""
+    options.data_dir.mkdir(parents=True, exist_ok=True)
+    try:
+        run(options)
+    except (Failed, OSError) as failure:
+        print(f"Failed: {failure}", file=sys.stderr)
+        return 1
+    return 0
+
+
 def main() -> int:
     options = parse_options()
     allow_many_files()

@@ -6,13 +6,12 @@ import http.client
 import json
 import random
 import statistics
-import sys
 import time
 from collections.abc import Iterator
 from typing import Any
 
 from chronikbench import machine
-from chronikbench.operations import parse_with_programs, positive
+from chronikbench.operations import exit_code_of, parse_with_programs, positive
 from chronikbench.process import cpu_seconds_of
 from chronikbench.systems.chronik import RegistryNode
 
@@ -147,13 +146,7 @@ def main() -> int:
     parser.add_argument("--lookups", type=positive, default=20_000, help="of random ids, in each round")
     parser.add_argument("--rounds", type=positive, default=3, help="of each case; the median counts")
     options = parse_with_programs(parser)
-    options.data_dir.mkdir(parents=True, exist_ok=True)
-    try:
-        run(options)
-    except (Failed, OSError) as failure:
-        print(f"Failed: {failure}", file=sys.stderr)
-        return 1
-    return 0
+    return exit_code_of(run, options)
 
 
 if __name__ == "__main__":
