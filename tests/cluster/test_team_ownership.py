@@ -135,6 +135,33 @@ def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
     assert 'bytes_in_total{topic="handed-over"}' not in later.send("GET", "/metrics").text
 
 
+def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded():
+    with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
+
+        def history():
+            return [it for it in cluster.status()["partitions"] if it["topic"] == "__cluster_history"]
+
+        holder_id = until(history, "the history exists", SECONDS)[0]["replicas"][0]
+        holder, deleting, serving = sorted(cluster.nodes, key=lambda node: node.id != holder_id)
+        admin = Caller(deleting)
+        team = dataclasses.replace(onboard(admin, "tenant", "admin")[0], node=serving)
+        admin.must("POST", "topics", {"topic": "passed", "partitions": 1})
+        until(lambda: "created" in Caller(serving).send("GET", "journal?object=passed").text, "the creation is recorded", SECONDS)
+
+        holder.stop()
+        for path in ("journal", "audit", "why/topic%20tenant.orders", "events"):
+            response = team.send("GET", path)
+            assert (response.status, response.json()["code"]) == (503, "history_unavailable"), response.text
+        admin.must("DELETE", "topics/passed")
+        grant(admin, "tenant", "passed")
+        deleting.kill()
+        holder.start()
+        until(lambda: team.send("GET", "why/topic%20passed").status == 200, "the team reads the history", SECONDS)
+        recorded = Caller(serving).send("GET", "journal?object=passed").text
+        assert "created" in recorded and "deleted" not in recorded
+        assert "created" not in team.send("GET", "journal?object=passed").text
+
+
 @pytest.mark.slow
 def test_the_next_owner_of_a_name_sees_no_writes_that_are_recorded_later(admin):
     (earlier, _), (later, _) = onboard(admin, "tenant3"), onboard(admin, "tenant4", "admin")

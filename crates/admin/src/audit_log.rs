@@ -56,7 +56,7 @@ async fn audit(call: Call, (): ()) -> Result<AuditPage, ApiError> {
     let view = if call.is_forwarded {
         call.caller.view.clone()
     } else {
-        history_view(&call, since_ms, until_ms).await
+        history_view(&call, since_ms, until_ms).await?
     };
     let visible = |entry| with_hazards(history::into_visible(view.as_ref(), entry)?);
     if call.is_forwarded {

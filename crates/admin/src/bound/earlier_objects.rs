@@ -2,27 +2,35 @@
 //!
 //! Must never: let the next owner of a name read the history of the earlier object.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
-use chronik_acl::Operation::{Describe, DescribeConfigs};
+use chronik_acl::Operation::{self, Describe, DescribeConfigs};
 use chronik_acl::{Authorizer, Binding, ResourceType};
+use chronik_admin_types::ErrorCode::HistoryUnavailable;
 use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_GROUP, DELETE_TOPIC, Object, UNDELETE_TOPIC};
 use chronik_history::entry::is_made;
 use chronik_history::{Entry, ExactChange, Subject, Wanted};
+use chronik_metadata::MetadataImage;
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
 
+use crate::api_error::ApiError;
 use crate::call::Call;
 
 /// How long after its deletion entries about a topic can be recorded, in milliseconds.
 const MAX_DELAY_MS: i64 = 5 * 60 * 1000;
 
+/// The operations that show an object's entries.
+const READING: [Operation; 2] = [Describe, DescribeConfigs];
+
 /// The caller's view for reading a period of the history. An unbound caller has none.
+///
+/// Fails if the history cannot be read: the request's own read might succeed, and nothing would be hidden.
 pub(crate) async fn history_view(
     call: &Call,
     since_ms: Option<i64>,
     until_ms: Option<i64>,
-) -> Option<AclView> {
-    let view = call.caller.view.clone()?;
+) -> Result<Option<AclView>, ApiError> {
+    let Some(view) = call.caller.view.clone() else { return Ok(None) };
     let mut search = Search::new(&view);
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
     let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
@@ -32,6 +40,9 @@ pub(crate) async fn history_view(
         });
         let wanted = Wanted { since_ms, until_ms: next_until_ms, limit: usize::MAX, fits };
         let recalled = call.history.recall(wanted).await;
+        if recalled.end.is_none() && call.history.has_topic() {
+            return Err(unreadable());
+        }
         recalled.entries.iter().rev().for_each(|entry| search.step_back(entry));
         let has_reached_period = next_until_ms.unwrap_or(i64::MAX) <= until_ms.unwrap_or(i64::MAX);
         match recalled.unread_until_ms.filter(|ms| next_until_ms.is_none_or(|last| *ms < last)) {
@@ -39,8 +50,14 @@ pub(crate) async fn history_view(
             _ => break,
         }
     }
+    search.add_unrecorded(&call.context.metadata.image());
     let objects = search.objects;
-    Some(view.with_earlier_objects(objects))
+    Ok(Some(view.with_earlier_objects(objects)))
+}
+
+fn unreadable() -> ApiError {
+    let detail = "the cluster's history cannot be read now, so the node cannot determine which entries this key may see";
+    ApiError::new(503, HistoryUnavailable, detail, "see chronikctl health, and try again")
 }
 
 /// Goes through the history from the newest entry to the oldest.
@@ -48,8 +65,8 @@ struct Search<'a> {
     view: &'a AclView,
     /// The rights that have existed without a break since the last entry.
     acls: Authorizer,
-    /// When each name was next given to a topic.
-    creations: HashMap<String, i64>,
+    /// When each name was given to a topic since the last entry.
+    creations: HashMap<String, BTreeSet<i64>>,
     objects: EarlierObjects,
 }
 
@@ -67,16 +84,40 @@ impl<'a> Search<'a> {
         if let Some(binding) = changed_acl(entry) {
             self.acls.withdraw(binding);
         } else if let Some(topic) = created(entry) {
-            self.creations.insert(topic.to_owned(), entry.at_ms());
-        } else if let Some((kind, name)) = deleted(entry) {
-            let is_later =
-                |it| self.view.may(it, kind, name) && !self.acls.may(&self.view.who(), it, kind, name);
-            if [Describe, DescribeConfigs].into_iter().any(is_later) {
-                let next_ms = self.creations.get(name).map_or(i64::MAX, |at_ms| at_ms - 1);
-                let delay_ms = if kind == ResourceType::Topic { MAX_DELAY_MS } else { 0 };
-                let last_ms = (entry.at_ms() + delay_ms).min(next_ms).max(entry.at_ms());
-                self.objects.entry(kind).or_default().entry(name.to_owned()).or_insert(last_ms);
+            self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
+        } else if let Some((kind, name)) = deleted(entry)
+            && self.has_passed(&self.acls, kind, name)
+        {
+            self.hide(kind, name, entry.at_ms());
+        }
+    }
+
+    /// Adds the topics that can be undeleted. The entry of a deletion may still wait on a node that is down.
+    fn add_unrecorded(&mut self, image: &MetadataImage) {
+        for deleted in image.deleted_topics().values() {
+            let (kind, name) = (ResourceType::Topic, &deleted.topic.name);
+            if READING.iter().any(|it| self.view.may(*it, kind, name))
+                && self.has_passed(&image.acls_since_deletion(deleted, self.view.authorizer()), kind, name)
+            {
+                self.hide(kind, name, deleted.at_ms);
             }
+        }
+    }
+
+    /// Whether the caller has a right on a name that it has not had since the object's deletion.
+    fn has_passed(&self, unbroken: &Authorizer, kind: ResourceType, name: &str) -> bool {
+        READING
+            .iter()
+            .any(|it| self.view.may(*it, kind, name) && !unbroken.may(&self.view.who(), *it, kind, name))
+    }
+
+    fn hide(&mut self, kind: ResourceType, name: &str, deleted_ms: i64) {
+        let next_ms = self.creations.get(name).and_then(|all| all.range(deleted_ms..).next());
+        let delay_ms = if kind == ResourceType::Topic { MAX_DELAY_MS } else { 0 };
+        let last_ms = (deleted_ms + delay_ms).min(next_ms.map_or(i64::MAX, |ms| ms - 1)).max(deleted_ms);
+        let hidden_ms = self.objects.entry(kind).or_default().entry(name.to_owned()).or_insert(last_ms);
+        if *hidden_ms < deleted_ms {
+            *hidden_ms = last_ms;
         }
     }
 }

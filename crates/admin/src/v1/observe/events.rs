@@ -60,7 +60,7 @@ async fn journal(call: Call, (): ()) -> Result<EventPage, ApiError> {
                 && object.as_ref().is_none_or(|part| event.concerns(part))
         })
     };
-    let reader = Reader::of(&call, since_ms, until_ms).await;
+    let reader = Reader::of(&call, since_ms, until_ms).await?;
     let fits = reader.clone().selecting(fits);
     let mut recalled =
         call.history.recall(Wanted { since_ms, until_ms, limit: limit + 1, fits: Box::new(fits) }).await;
@@ -79,8 +79,8 @@ struct Reader {
 }
 
 impl Reader {
-    async fn of(call: &Call, since_ms: Option<i64>, until_ms: Option<i64>) -> Self {
-        Self { is_admin: call.caller.is_admin(), view: history_view(call, since_ms, until_ms).await }
+    async fn of(call: &Call, since_ms: Option<i64>, until_ms: Option<i64>) -> Result<Self, ApiError> {
+        Ok(Self { is_admin: call.caller.is_admin(), view: history_view(call, since_ms, until_ms).await? })
     }
 
     /// Applies a condition to the visible part of each entry.
@@ -129,7 +129,7 @@ async fn why(call: Call, Name(object): Name) -> Result<TimelinePage, ApiError> {
             .unwrap_or_else(|| until_ms.unwrap_or(i64::MAX).min(now_ms()).saturating_sub(USUAL_PAST_MS)),
     );
     history::require_object(&call.caller, &object)?;
-    let (about, reader) = (object.clone(), Reader::of(&call, since_ms, until_ms).await);
+    let (about, reader) = (object.clone(), Reader::of(&call, since_ms, until_ms).await?);
     let fits = Box::new(reader.clone().selecting(move |entry| may_concern(&about, entry)));
     let mut recalled =
         call.history.recall(Wanted { since_ms, until_ms, limit: MOST_MOMENTS + 1, fits }).await;
@@ -152,8 +152,8 @@ async fn events(call: Call, (): (), _: Body) -> Result<Response, ApiError> {
     let last = call.head.headers.get("last-event-id").and_then(|id| id.to_str().ok());
     // An id that is not an offset comes from a client that wants all known events.
     let from = last.map(|id| id.parse::<i64>().map_or(-1, |offset| offset.saturating_add(1)));
+    let reader = Reader::of(&call, from.is_none().then(now_ms), None).await?;
     let (response, sink) = open(&call, &call.dashboards.places)?;
-    let reader = Reader::of(&call, from.is_none().then(now_ms), None).await;
     tokio::spawn(stream_events(call.server.clone(), from, reader, sink));
     Ok(response)
 }

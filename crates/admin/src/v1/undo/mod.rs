@@ -93,7 +93,7 @@ fn audited_values(report: &UndoResult) -> Vec<ChangedValue> {
 async fn find(call: &Call, id: &str) -> Result<Change, ApiError> {
     let principal = &call.principal;
     let (id, key_id, is_admin) = (id.to_owned(), principal.key_id.clone(), principal.role == Role::Admin);
-    let view = history_view(call, None, None).await;
+    let view = history_view(call, None, None).await?;
     let fits = move |entry: &Entry| {
         let Entry::Change(change) = entry else { return false };
         change.id == id

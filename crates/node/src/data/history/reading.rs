@@ -97,6 +97,11 @@ impl History {
         self.context.metadata.leader().is_some() && self.history_group().is_some_and(has_leader)
     }
 
+    /// Whether the topic exists. Until then, each node has only its own entries.
+    pub fn has_topic(&self) -> bool {
+        self.history_group().is_some()
+    }
+
     /// The entries that this node knows and that are not in the topic, oldest first.
     fn unrecorded(&self) -> Vec<Entry> {
         let mut entries = self.recorder.waiting(usize::MAX);
