@@ -219,6 +219,27 @@ def test_json_output_repeats_no_key(cluster, subject, run, tmp_path):
         json.JSONDecoder(object_pairs_hook=unique).raw_decode(run("schema", command, subject, *options, "-o", "json"))
 
 
+@pytest.mark.parametrize("syntax", ["yaml", "toml"])
+def test_an_export_keeps_versions_that_differ_only_in_their_metadata(cluster, subject, run, tmp_path, syntax):
+    file, schema = tmp_path / f"schemas.{syntax}", '{"type": "record", "name": "A", "fields": [%s]}'
+    field = '{"name": "card", "type": "string", "default": ""}'
+    annotations = {"tags": {"A.card": ["PII"]}, "properties": {"<<": "true", "a: b": "", "no": "1"}, "sensitive": ["no"]}
+    for fields, metadata in [(field, {"properties": {"owner": "shop"}}), (field, annotations), ("", {})]:
+        cluster.nodes[0].registry.register(subject, schema % fields, metadata=metadata)
+    file.write_text(run("export", "--only", "schemas", "--format", syntax, "--scope", f"resource={subject.rpartition('-')[0]}"))
+    assert "No changes" in run("diff", "-f", file, "--prune")
+
+    assert '-Metadata: {"properties":{"owner":"shop"}}' in cluster.nodes[0].ctl("schema", "diff", subject, "--to", "2").stdout
+
+    def stored(node):
+        return [node.registry.get(f"/subjects/{subject}/versions/{number}").get("metadata") for number in (1, 2, 3)]
+
+    with clusters.Cluster(1, RegistryNode) as other:
+        applied = other.nodes[0].ctl("apply", "-f", file, "--cluster-id", other.status()["cluster_id"], "--yes")
+        assert applied.returncode == 0, applied
+        assert stored(other.nodes[0]) == stored(cluster.nodes[0]) == [{"properties": {"owner": "shop"}}, annotations, None]
+
+
 def test_an_export_can_be_applied_to_another_cluster(cluster, topic, subject, run, tmp_path):
     registry, file = cluster.nodes[0].registry, tmp_path / "schemas.yaml"
     library, money = f"{topic}/money.proto", 'syntax = "proto3"; message Money { int64 cents = 1; }'

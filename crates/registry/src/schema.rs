@@ -76,7 +76,7 @@ pub struct Metadata {
 
 impl Metadata {
     /// The property in which a client asks for the version's number.
-    pub(crate) const VERSION: &str = "confluent:version";
+    pub const VERSION: &str = "confluent:version";
 
     /// Combines layers, of which the later ones take precedence. Returns `None` if all are empty.
     pub(crate) fn merged(layers: [Option<&Self>; 3]) -> Option<Self> {

@@ -1,5 +1,7 @@
 //! The subjects and versions of the schema registry. A subject can contain any character, so it is never in a path.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -230,6 +232,24 @@ pub struct SchemaVersion {
     pub references: Vec<SchemaReference>,
     /// Its text.
     pub schema: String,
+    /// Its annotations. If absent, it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<SchemaMetadata>,
+}
+
+/// The annotations that are stored with a version, as Confluent's API has them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct SchemaMetadata {
+    /// The tags of each field's path.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub tags: BTreeMap<String, BTreeSet<String>>,
+    /// Arbitrary properties.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub properties: BTreeMap<String, String>,
+    /// The properties that clients should not log.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub sensitive: BTreeSet<String>,
 }
 
 /// `POST /admin/v1/schemas/check`.
@@ -262,6 +282,9 @@ pub struct SchemaProposal {
     /// The schemas that it uses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<SchemaReference>,
+    /// Its annotations. If absent, it inherits those of the subject's latest version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<SchemaMetadata>,
 }
 
 /// The response to a [`CheckSchemasRequest`].
@@ -342,6 +365,9 @@ pub struct RegisterSchemaRequest {
     /// The schemas that it uses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<SchemaReference>,
+    /// Its annotations. If absent, it inherits those of the subject's latest version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<SchemaMetadata>,
     /// Fail unless it gets this version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<i32>,

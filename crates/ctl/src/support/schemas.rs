@@ -5,8 +5,8 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use chronik_admin_types::v1::{
-    LIST_SCHEMAS, LIST_SUBJECTS, SchemaFormat, SchemaUse, SchemaVersion, SchemaViolation, SubjectList,
-    TopicSchemas,
+    LIST_SCHEMAS, LIST_SUBJECTS, SchemaFormat, SchemaMetadata, SchemaUse, SchemaVersion, SchemaViolation,
+    SubjectList, TopicSchemas,
 };
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_common::record_text::indented_json;
@@ -16,6 +16,11 @@ use chronik_util::{text_file, units};
 
 use super::table::{Column, prose, quantity, render, text, wrapped};
 use super::time;
+
+/// The annotations of a version, in one line.
+pub fn metadata_text(metadata: &SchemaMetadata) -> String {
+    serde_json::to_string(metadata).unwrap_or_default()
+}
 
 /// Reads all pages of the subjects.
 pub(crate) async fn subjects(client: &AdminClient, deleted: bool) -> Result<SubjectList, AdminError> {

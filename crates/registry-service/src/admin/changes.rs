@@ -46,9 +46,19 @@ impl Registry {
         caller: &Caller,
         consequences: &Consequences,
     ) -> Result<SchemaChange, ServiceError> {
-        let RegisterSchemaRequest { subject, format, schema, references, version, force, dry_run, .. } =
-            request;
-        let (candidate, rights) = (candidate(&subject, format, schema, references), rights_of(caller));
+        let RegisterSchemaRequest {
+            subject,
+            format,
+            schema,
+            references,
+            metadata,
+            version,
+            force,
+            dry_run,
+            ..
+        } = request;
+        let (candidate, rights) =
+            (candidate(&subject, format, schema, references, metadata), rights_of(caller));
         let change = registration(candidate.clone(), version.map(Version));
         let edit: Edit<_> = Arc::new(move |draft, authorizer| draft.apply(&change, authorizer));
         let run = |dry_run| {

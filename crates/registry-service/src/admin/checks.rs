@@ -52,9 +52,16 @@ impl Registry {
         let (mut draft, deadline) = (self.draft(&snapshot), Instant::now() + SCAN_TIME);
         let (mut numbers, mut verdicts) = (BTreeMap::new(), Vec::new());
         for proposal in request.schemas {
-            let SchemaProposal { subject, version: label, compatibility, format, schema, references } =
-                proposal;
-            let mut candidate = candidate(&subject, format, schema, references);
+            let SchemaProposal {
+                subject,
+                version: label,
+                compatibility,
+                format,
+                schema,
+                references,
+                metadata,
+            } = proposal;
+            let mut candidate = candidate(&subject, format, schema, references, metadata);
             for reference in &mut candidate.references {
                 reference.version = numbers.get(&reference.target()).copied().unwrap_or(reference.version);
             }

@@ -4,13 +4,15 @@ use std::sync::Arc;
 
 use chronik_acl::Operation;
 use chronik_admin_types::ErrorCode::{InvalidRequest, UnknownSubject};
-use chronik_admin_types::v1::{SchemaList, SchemaReference, SchemaVersion, SubjectList, SubjectSummary};
+use chronik_admin_types::v1::{
+    SchemaList, SchemaMetadata, SchemaReference, SchemaVersion, SubjectList, SubjectSummary,
+};
 use chronik_formats::wire;
 use chronik_node::base::caller::Caller;
 use chronik_node::base::errors::{ServiceError, invalid, shortened, unknown};
 use chronik_registry::{
-    Authorizer, Deleted, Error, Location, Permission, Registration, SchemaId, Selector, State, Subject,
-    Version, sees, sees_references,
+    Authorizer, Deleted, Error, Location, Metadata, Permission, Registration, SchemaId, Selector, State,
+    Subject, Version, sees, sees_references,
 };
 use chronik_util::nearest;
 use serde::Deserialize;
@@ -258,5 +260,10 @@ fn view(found: &Registration) -> SchemaVersion {
         deleted: found.deleted,
         references: references.collect(),
         schema: found.content.text.clone(),
+        metadata: found
+            .content
+            .metadata
+            .clone()
+            .map(|Metadata { tags, properties, sensitive }| SchemaMetadata { tags, properties, sensitive }),
     }
 }

@@ -7,12 +7,14 @@ mod lists;
 use std::sync::Arc;
 
 use chronik_acl::ResourceType;
-use chronik_admin_types::v1::{ChangedValue, INHERITED_SETTING, SchemaFormat, SchemaReference};
+use chronik_admin_types::v1::{
+    ChangedValue, INHERITED_SETTING, SchemaFormat, SchemaMetadata, SchemaReference,
+};
 use chronik_formats::Format;
 use chronik_node::base::caller::Caller;
 use chronik_registry::{
-    Candidate, Change, Config, ConfigUpdate, Encoding, Error, Reference, Resource, Revision, Subject, Update,
-    Version, topic_of,
+    Candidate, Change, Config, ConfigUpdate, Encoding, Error, Metadata, Reference, Resource, Revision,
+    Subject, Update, Version, topic_of,
 };
 
 pub use self::lists::{SchemaFilter, SubjectFilter};
@@ -43,6 +45,7 @@ fn candidate(
     format: SchemaFormat,
     text: String,
     references: Vec<SchemaReference>,
+    metadata: Option<SchemaMetadata>,
 ) -> Candidate {
     let reference = |it: SchemaReference| Reference {
         name: it.name,
@@ -55,7 +58,12 @@ fn candidate(
         SchemaFormat::Json => Format::Json,
     };
     let references = references.into_iter().map(reference).collect();
-    Candidate { subject: subject.into(), format, text, references, metadata: None, normalize: false }
+    let metadata = metadata.map(|SchemaMetadata { tags, properties, sensitive }| Metadata {
+        tags,
+        properties,
+        sensitive,
+    });
+    Candidate { subject: subject.into(), format, text, references, metadata, normalize: false }
 }
 
 fn registration(candidate: Candidate, version: Option<Version>) -> Change {

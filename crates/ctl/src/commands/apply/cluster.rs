@@ -201,8 +201,9 @@ async fn schemas(client: &AdminClient) -> Result<Vec<SchemaProposal>, AdminError
         version: Some(it.version),
         format: it.format,
         references: it.references,
+        metadata: it.metadata,
     };
-    Ok(versions.into_iter().map(proposal).collect())
+    Ok(super::schemas::with_portable_metadata(versions.into_iter().map(proposal).collect()))
 }
 
 /// Has a node check ordered schemas. Returns their verdicts in that order.

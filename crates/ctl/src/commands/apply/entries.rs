@@ -8,7 +8,7 @@ use std::path::Path;
 use chronik_acl::{
     Binding, CLUSTER_NAME, Operation, Pattern, PatternType, Permission, ResourceType, WILDCARD,
 };
-use chronik_admin_types::v1::{QuotaEntity, SchemaFormat, SchemaProposal, SchemaReference};
+use chronik_admin_types::v1::{QuotaEntity, SchemaFormat, SchemaMetadata, SchemaProposal, SchemaReference};
 use chronik_config::validate_topic_name;
 use chronik_metadata::{ConfigError, check_acl, is_internal, tidy, validate_config};
 use chronik_quota::{Entity, Key, QuotaChange};
@@ -102,8 +102,16 @@ fn topic_config(map: &Field<'_>) -> Result<BTreeMap<String, String>, FileError> 
 /// Returns an entry of `schemas`, and the file that has its text.
 pub(super) fn schema(entry: &Field<'_>) -> Result<(SchemaProposal, Option<String>), FileError> {
     const FORMATS: [SchemaFormat; 3] = [SchemaFormat::Avro, SchemaFormat::Protobuf, SchemaFormat::Json];
-    let fields =
-        entry.fields(&["subject", "version", "compatibility", "format", "references", "schema", "file"])?;
+    let fields = entry.fields(&[
+        "subject",
+        "version",
+        "compatibility",
+        "format",
+        "references",
+        "metadata",
+        "schema",
+        "file",
+    ])?;
     let text = |key| fields.get(key).map(|field| field.text().map(str::to_owned)).transpose();
     let version = |fields: &Fields<'_>| fields.get("version").map(|field| field.count(i32::MAX)).transpose();
     let (schema, path) = (text("schema")?, text("file")?);
@@ -135,8 +143,25 @@ pub(super) fn schema(entry: &Field<'_>) -> Result<(SchemaProposal, Option<String
         format,
         schema: schema.unwrap_or_default(),
         references,
+        metadata: fields.get("metadata").map(schema_metadata).transpose()?,
     };
     Ok((proposal, path))
+}
+
+fn schema_metadata(field: &Field<'_>) -> Result<SchemaMetadata, FileError> {
+    let fields = field.fields(&["tags", "properties", "sensitive"])?;
+    let entries = |key| fields.get(key).map(Field::entries).transpose().map(Option::unwrap_or_default);
+    let text = |field: &Field<'_>| field.text().map(str::to_owned);
+    let texts = |list: &Field<'_>| list.items()?.iter().map(text).collect::<Result<_, _>>();
+    let mut metadata = SchemaMetadata::default();
+    for (path, tags) in entries("tags")? {
+        metadata.tags.insert(path.to_owned(), texts(&tags)?);
+    }
+    for (name, value) in entries("properties")? {
+        metadata.properties.insert(name.to_owned(), text(&value)?);
+    }
+    metadata.sensitive = fields.get("sensitive").map(texts).transpose()?.unwrap_or_default();
+    Ok(metadata)
 }
 
 /// Returns an entry of `users`, which is a name or a mapping. A password file is relative to `directory`.

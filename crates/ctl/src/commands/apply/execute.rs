@@ -219,6 +219,7 @@ impl Sender<'_> {
                 format,
                 schema,
                 references,
+                metadata,
                 ..
             })) => {
                 let request = RegisterSchemaRequest {
@@ -226,6 +227,7 @@ impl Sender<'_> {
                     format,
                     schema,
                     references,
+                    metadata,
                     version,
                     force: false,
                     dry_run: false,

@@ -4,10 +4,11 @@
 //!
 //! Must never: write a file that reads back differently; write a character that a terminal obeys.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 use chronik_acl::{PatternType, Permission, WILDCARD};
+use chronik_admin_types::v1::SchemaMetadata;
 use chronik_util::screen::visible;
 use serde::{Serialize, Serializer};
 
@@ -53,6 +54,17 @@ fn map<'k>(entries: impl IntoIterator<Item = (&'k str, Option<Item>)>) -> Item {
     Item::Map(entries.into_iter().filter_map(|(key, item)| Some((key.to_owned(), item?))).collect())
 }
 
+fn metadata(SchemaMetadata { tags, properties, sensitive }: &SchemaMetadata) -> Item {
+    let list = |names: &BTreeSet<String>| Item::List(names.iter().map(|name| text(name)).collect());
+    let tags = (!tags.is_empty()).then(|| map(tags.iter().map(|(path, tags)| (&**path, Some(list(tags))))));
+    let values = properties.iter().map(|(name, value)| (&**name, Some(text(value))));
+    map([
+        ("tags", tags),
+        ("properties", (!properties.is_empty()).then(|| map(values))),
+        ("sensitive", (!sensitive.is_empty()).then(|| list(sensitive))),
+    ])
+}
+
 /// Returns the state in the layout of a file. ACL entries that differ only in their operation are combined.
 pub(super) fn document(state: &State, scope: Option<&Scope>) -> Item {
     let patterns = |names: &Names| {
@@ -94,6 +106,7 @@ pub(super) fn document(state: &State, scope: Option<&Scope>) -> Item {
                 ("compatibility", it.compatibility.as_deref().filter(|_| index == 0).map(text)),
                 ("format", Some(Item::Text(word(it.format)))),
                 ("references", (!it.references.is_empty()).then(|| Item::List(references.collect()))),
+                ("metadata", it.metadata.as_ref().map(metadata)),
                 ("schema", Some(Item::Lines(it.schema.clone()))),
             ])
         });
@@ -182,7 +195,9 @@ fn yaml(sections: &Entries, lines: &mut Vec<String>) {
             };
             for (index, (key, item)) in entries.iter().enumerate() {
                 let lead = if index == 0 { "  - " } else { "    " };
-                if let Item::Map(settings) = item {
+                if let Item::Map(settings) = item
+                    && !settings.is_empty()
+                {
                     lines.push(format!("{lead}{key}:"));
                     let setting =
                         |(name, value): &(String, Item)| pair(&inline(&text(name), Format::Yaml), value);
@@ -217,7 +232,7 @@ fn toml(sections: &Entries, lines: &mut Vec<String>) {
         lines.push(format!("\n[[{section}]]"));
         for (key, item) in entries {
             match item {
-                Item::Map(settings) => {
+                Item::Map(settings) if !settings.is_empty() => {
                     lines.extend(
                         settings.iter().map(|(name, value)| pair(&format!("{key}.{}", quoted(name)), value)),
                     );
@@ -248,9 +263,13 @@ fn inline(item: &Item, format: Format) -> String {
         }
         Item::Map(entries) => {
             let separator = if format == Format::Yaml { ":" } else { " =" };
+            // In TOML, a dot divides a key.
+            let name = |key: &String| {
+                if is_plain(key) && !key.contains(['.', ':']) { key.clone() } else { quoted(key) }
+            };
             let pairs: Vec<_> = entries
                 .iter()
-                .map(|(key, item)| format!("{key}{separator} {}", inline(item, format)))
+                .map(|(key, item)| format!("{}{separator} {}", name(key), inline(item, format)))
                 .collect();
             format!("{{{}}}", pairs.join(", "))
         }

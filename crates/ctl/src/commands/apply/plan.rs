@@ -22,7 +22,7 @@ use super::schemas;
 use super::state::{Object, PasswordSource, State, Topic};
 use crate::support::acl_effects::AclChanges;
 use crate::support::rule_warnings::normalized;
-use crate::support::schemas::violation;
+use crate::support::schemas::{metadata_text, violation};
 
 /// How a cluster differs from the files.
 #[derive(Debug, Clone, Default, Serialize)]
@@ -147,7 +147,10 @@ impl Plan {
             let problem = match verdict.status {
                 SchemaStatus::Registered => continue,
                 SchemaStatus::Compatible => {
-                    let values = vec![value("format", None, Some(proposal.format))];
+                    let mut values = vec![value("format", None, Some(proposal.format))];
+                    values.extend(
+                        proposal.metadata.as_ref().map(|it| value("metadata", None, Some(metadata_text(it)))),
+                    );
                     self.changes.push(Change::new(Action::Create, Step::RegisterSchema(step), values));
                     continue;
                 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chronik_admin_types::v1::{INHERITED_SETTING, MAX_SCHEMAS_BODY, SchemaProposal, SchemaVerdict};
+use chronik_registry::Metadata;
 
 /// For each schema, the indexes of those that must be registered before it.
 fn predecessors(all: &[SchemaProposal]) -> Vec<Vec<usize>> {
@@ -75,6 +76,17 @@ pub(super) fn requests(all: &[SchemaProposal]) -> Vec<Vec<usize>> {
         }
     }
     requests
+}
+
+/// Gives stored versions the metadata with which another registry stores the same ones. That registry chooses their
+/// numbers, and a version that names no metadata would inherit its predecessor's.
+pub(super) fn with_portable_metadata(mut all: Vec<SchemaProposal>) -> Vec<SchemaProposal> {
+    for versions in all.chunk_by_mut(|one, next| one.subject == next.subject) {
+        for version in versions.iter_mut().skip_while(|it| it.metadata.is_none()) {
+            version.metadata.get_or_insert_default().properties.remove(Metadata::VERSION);
+        }
+    }
+    all
 }
 
 /// The subjects that have a level of their own.

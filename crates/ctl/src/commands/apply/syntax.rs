@@ -153,6 +153,8 @@ struct Measured {
     node: Node,
     size: usize,
     height: usize,
+    /// Whether it is `<<` without quotes.
+    is_merge_key: bool,
 }
 
 /// A list or a mapping whose end has not been read yet. The children of a mapping alternate between keys and values.
@@ -182,11 +184,15 @@ fn yaml(text: &str) -> Result<Vec<Node>, FileError> {
                 ));
             }
             Event::Scalar { value: text, style, anchor_id: anchor, .. } => {
-                let is_null = matches!(style, ScalarStyle::Plain { .. })
-                    && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
+                let is_plain = matches!(style, ScalarStyle::Plain { .. });
+                let is_merge_key = is_plain && text == "<<";
+                let is_null = is_plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
                 let size = NODE_SIZE + text.len();
                 let value = if is_null { Value::Null } else { Value::Text(text.into_owned()) };
-                (Measured { node: Node { line, value: Rc::new(value) }, size, height: 0 }, anchor)
+                (
+                    Measured { node: Node { line, value: Rc::new(value) }, size, height: 0, is_merge_key },
+                    anchor,
+                )
             }
             Event::SequenceStart { anchor_id: anchor, .. }
             | Event::MappingStart { anchor_id: anchor, .. } => {
@@ -203,13 +209,22 @@ fn yaml(text: &str) -> Result<Vec<Node>, FileError> {
                 if height > MAX_DEPTH {
                     return Err(too_deep(line));
                 }
+                let merges = children.iter().step_by(2).any(|key| key.is_merge_key);
                 let nodes: Vec<_> = children.into_iter().map(|child| child.node).collect();
                 let value = if matches!(event, Event::MappingEnd { .. }) {
-                    mapping(&nodes)?
+                    mapping(&nodes, merges)?
                 } else {
                     Value::List(nodes)
                 };
-                (Measured { node: Node { line, value: Rc::new(value) }, size, height }, anchor)
+                (
+                    Measured {
+                        node: Node { line, value: Rc::new(value) },
+                        size,
+                        height,
+                        is_merge_key: false,
+                    },
+                    anchor,
+                )
             }
             Event::Alias { anchor_id: anchor, .. } => {
                 let Some(target) = anchors.get(&anchor) else {
@@ -247,7 +262,7 @@ fn yaml(text: &str) -> Result<Vec<Node>, FileError> {
 }
 
 /// Builds a mapping from alternating keys and values. Its own keys take precedence over those merged with `<<`.
-fn mapping(nodes: &[Node]) -> Result<Value, FileError> {
+fn mapping(nodes: &[Node], merges: bool) -> Result<Value, FileError> {
     let mut entries = BTreeMap::new();
     for [key, value] in nodes.as_chunks().0 {
         let Value::Text(name) = &*key.value else {
@@ -258,7 +273,7 @@ fn mapping(nodes: &[Node]) -> Result<Value, FileError> {
             return Err(FileError { line: key.line, key: name.clone(), message });
         }
     }
-    if let Some(merge) = entries.remove("<<") {
+    if merges && let Some(merge) = entries.remove("<<") {
         let sources = match &*merge.value {
             Value::List(sources) => sources.as_slice(),
             _ => std::slice::from_ref(&merge),

@@ -141,7 +141,15 @@ impl CheckArgs {
     pub(super) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         let (client, (format, schema)) = (call.client()?, self.source.read()?);
         let Self { subject, compatibility, source: SourceArgs { references, .. }, scan } = self;
-        let proposal = SchemaProposal { subject, version: None, compatibility, format, schema, references };
+        let proposal = SchemaProposal {
+            subject,
+            version: None,
+            compatibility,
+            format,
+            schema,
+            references,
+            metadata: None,
+        };
         let request = CheckSchemasRequest { schemas: vec![proposal], check_rights: false };
         let is_scanning = |it: &SchemaVerdicts| it.verdicts.iter().any(|it| it.is_scan_incomplete);
         let send = async || client.send(&CHECK_SCHEMAS, [], &request).await;
@@ -211,6 +219,7 @@ impl RegisterArgs {
             format,
             schema,
             references,
+            metadata: None,
             version: None,
             force,
             dry_run: true,

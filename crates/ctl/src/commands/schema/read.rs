@@ -226,6 +226,7 @@ impl ShowArgs {
                 ("Format", shown.format.to_string()),
             ];
             lines.extend(references(&shown.references).map(|text| ("References", text)));
+            lines.extend(shown.metadata.as_ref().map(|it| ("Metadata", schemas::metadata_text(it))));
             lines.extend((places.len() > 1).then(|| ("Also", places[1..].join(", "))));
             format!("{}\n{}", facts(&lines), visible_lines(&schema))
         };
@@ -303,7 +304,9 @@ async fn compared_text(client: &AdminClient, version: &SchemaVersion) -> Result<
     let canonical = move || Some(Schema::parse(format, &sources, Validation::Lenient).ok()?.canonical());
     let text = Worker::default().run(canonical).await.flatten().unwrap_or_else(|| version.schema.clone());
     let heading = references(&version.references).map_or_default(|text| format!("References: {text}\n"));
-    Ok(heading + &schemas::readable(version.format, &text))
+    let metadata =
+        version.metadata.as_ref().map_or_default(|it| format!("Metadata: {}\n", schemas::metadata_text(it)));
+    Ok(heading + &metadata + &schemas::readable(version.format, &text))
 }
 
 /// Adds a schema after those that it refers to, each once. Returns its index.
