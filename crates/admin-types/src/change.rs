@@ -144,6 +144,10 @@ pub struct OperationView {
     /// Bytes that have been copied.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub bytes_done: u64,
+    /// Whether this node has not measured the operation from its start. While it runs, the bytes then count from the node's
+    /// first report. Afterwards they are unknown, and so are `percent` and `partitions_done` unless it is `done`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unmeasured: bool,
     /// Estimated seconds remaining at the current rate; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub eta_seconds: Option<u64>,

@@ -172,7 +172,7 @@ pub(super) fn allow(principal: &Principal, needed: Role) -> Result<(), ApiError>
     } else if principal.has_token() {
         format!("an admin can grant you the role {needed} under [[oidc.grants]]")
     } else {
-        format!("use a key with the role {needed}; an admin can create one: chronikctl key create")
+        format!("use a key with the role {needed}; an administrator can create one: chronikctl key create")
     };
     Err(ApiError::forbidden(detail, hint))
 }

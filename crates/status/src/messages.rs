@@ -530,6 +530,9 @@ pub struct RaftGroupReport {
     /// Bytes of the record batches that were never compacted; absent if the topic is not.
     #[prost(uint64, optional, tag = "15")]
     pub uncompacted_bytes: Option<u64>,
+    /// Whether some offsets may have no record, because of transactions or an earlier compaction.
+    #[prost(bool, tag = "16")]
+    pub has_unused_offsets: bool,
 }
 
 /// The average rate of appends to a partition.

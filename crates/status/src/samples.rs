@@ -86,6 +86,7 @@ fn known(node: BrokerId, leads: &[GroupId]) -> MergedReport {
         scrubbed_at_ms: Some(400_000),
         difference: None,
         uncompacted_bytes: None,
+        has_unused_offsets: false,
     };
     let report = NodeReport {
         node,

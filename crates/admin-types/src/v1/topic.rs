@@ -132,6 +132,9 @@ pub struct TopicView {
     /// Records in it: high watermarks minus log start offsets.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub records: i64,
+    /// Whether `records` includes offsets that may have no record, because of compaction or transactions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_upper_bound: bool,
     /// Bytes of its record batches, each counted once.
     #[serde(deserialize_with = "decimal::deserialize")]
     pub bytes: u64,

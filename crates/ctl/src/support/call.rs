@@ -1,6 +1,8 @@
 //! What a command gets from its caller.
 
-use chronik_common::admin::command::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use chronik_common::admin::command::{
+    CommandError, CommonArgs, HELP_END, NodeFaults, Report, Session, Suggestions, present,
+};
 use chronik_common::admin::{AdminClient, AdminError};
 use chronik_schema::{Decoder, RegistrySource};
 use serde::Serialize;
@@ -154,6 +156,12 @@ impl Call<'_> {
         self.session.command(words, &self.common)
     }
 
+    /// Like [`Call::command`], but names the person who can run the command if the user cannot.
+    pub fn suggestion(&self, words: &str) -> String {
+        let line = self.command(words);
+        if self.target.needs_administrator(words) { Suggestions::for_administrator(&line) } else { line }
+    }
+
     /// Returns the next command to run, below a line that states its purpose.
     pub fn next(&self, purpose: &str, words: &str) -> String {
         self.session.next(purpose, words, &self.common)
@@ -185,7 +193,7 @@ impl Call<'_> {
     /// The warnings that follow a table of nodes. Other formats have none.
     pub async fn node_faults(&self, client: &AdminClient, node: Option<i32>) -> String {
         if self.common.output.is_for_people() {
-            chronik_common::admin::command::node_faults(client, node).await
+            NodeFaults::fetch(client, node).await.warnings()
         } else {
             String::new()
         }

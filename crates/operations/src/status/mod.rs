@@ -467,6 +467,7 @@ impl StatusService {
             applied: replication.applied.unwrap_or(0),
             high_watermark,
             log_start,
+            has_unused_offsets: partition.as_ref().is_some_and(|p| p.has_unused_offsets()),
             bytes: partition.map_or(0, |p| p.log_bytes()),
             snapshot_at_ms: group.snapshot_at_ms(),
             followers: followers.collect(),

@@ -9,13 +9,15 @@ use chronik_metadata::{ConfigEntry, Topic, TopicDefaults, describe};
 pub fn topics(snapshot: &ClusterSnapshot, partitions: &[PartitionView]) -> Vec<TopicView> {
     partitions
         .chunk_by(|a, b| a.topic == b.topic)
-        .filter_map(|of_one| Some(topic(snapshot.image.topic(&of_one.first()?.topic)?, of_one)))
+        .filter_map(|of_one| Some(topic(snapshot, snapshot.image.topic(&of_one.first()?.topic)?, of_one)))
         .collect()
 }
 
-fn topic(topic: &Topic, partitions: &[PartitionView]) -> TopicView {
+fn topic(snapshot: &ClusterSnapshot, topic: &Topic, partitions: &[PartitionView]) -> TopicView {
     let sick = |p: &&PartitionView| !matches!(p.state, PartitionState::Healthy | PartitionState::Moving);
     let records = |p: &PartitionView| Some(p.high_watermark? - p.log_start_offset?);
+    let reports = topic.partitions.iter().filter_map(|p| Some(snapshot.led_group(p.group)?.group));
+    let mut with_records = reports.filter(|report| report.high_watermark > report.log_start);
     TopicView {
         topic: topic.name.clone(),
         topic_id: topic.id.to_string(),
@@ -25,6 +27,7 @@ fn topic(topic: &Topic, partitions: &[PartitionView]) -> TopicView {
         state: partitions.iter().map(|p| p.state).max().unwrap_or(PartitionState::Healthy),
         unhealthy_partitions: partitions.iter().filter(sick).count() as u64,
         records: partitions.iter().filter_map(records).sum(),
+        is_upper_bound: with_records.any(|it| it.has_unused_offsets || it.uncompacted_bytes.is_some()),
         bytes: partitions.iter().filter_map(|p| p.bytes).sum(),
         records_per_second: total(partitions.iter().filter_map(|p| p.records_per_second)),
         bytes_per_second: total(partitions.iter().filter_map(|p| p.bytes_per_second)),

@@ -169,6 +169,7 @@ fn operation() -> OperationView {
         partitions_done: 4,
         bytes_total: 1000,
         bytes_done: 400,
+        is_unmeasured: false,
         eta_seconds: Some(125),
         blocked_on: vec![BlockedOn { object: "orders-3".into(), reason: "no leader".into() }],
         started_at_ms: NOW - 60_000,

@@ -358,6 +358,7 @@ fn operations(at_ms: i64) -> Vec<OperationView> {
         partitions_done: u64::from(done) / 8,
         bytes_total: 31 << 27,
         bytes_done: u64::from(done) * ((31 << 27) / 100),
+        is_unmeasured: false,
         eta_seconds: Some(41),
         blocked_on: vec![BlockedOn { object: "cdc.carts-7".into(), reason: "node 5 is down".into() }],
         started_at_ms: DIED + 88_000,

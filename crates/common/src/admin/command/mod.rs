@@ -41,7 +41,7 @@ pub use destructive::{agree, cluster_line, needs_yes, start_moves};
 pub use error::CommandError;
 pub use follow::{FollowArgs, TIMED_OUT, conclude};
 pub use interruption::supervise;
-pub use node_faults::node_faults;
+pub use node_faults::NodeFaults;
 pub use operation::{CancelArgs, ListArgs, OperationCommand, ShowArgs, WatchArgs};
 pub use present::present;
 pub use rebalance::RebalanceArgs;

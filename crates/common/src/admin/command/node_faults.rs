@@ -2,6 +2,7 @@
 
 use chronik_admin_types::v1::{Finding, FindingCode, Object};
 use chronik_util::screen::visible;
+use serde::Serialize;
 
 use crate::admin::AdminClient;
 
@@ -16,28 +17,69 @@ const CODES: [FindingCode; 8] = [
     FindingCode::VoterUnregistered,
 ];
 
-/// Returns a warning for each such fault of a node, or of all nodes, to follow their table.
-pub async fn node_faults(client: &AdminClient, node: Option<i32>) -> String {
-    match client.health_report().await {
-        Ok(health) => warnings(&health.findings, node),
-        Err(error) => format!("\nThe state of the volumes and replicas is unknown: {error}\n"),
-    }
+/// A finding of health for one node.
+#[derive(Debug, Serialize)]
+struct NodeFault {
+    code: FindingCode,
+    /// Absent if it is hidden from a bound key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    object: Option<Object>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<String>,
 }
 
-fn warnings(findings: &[Finding], node: Option<i32>) -> String {
-    let mut lines = Vec::new();
-    for finding in findings.iter().filter(|it| CODES.contains(&it.code)) {
-        for affected in &finding.objects {
-            if node.is_none_or(|id| affected.object == Object::Node(id)) {
-                let detail = affected.detail.as_ref().map_or_default(|it| format!(" ({})", visible(it)));
-                lines.push(format!(
-                    "Warning: health reports {} for {}{detail}.\n",
-                    finding.code, affected.object
-                ));
-            }
+/// The faults of one node, or of all nodes.
+#[derive(Debug, Default, Serialize)]
+pub struct NodeFaults {
+    #[serde(rename = "node_faults", skip_serializing_if = "Vec::is_empty")]
+    faults: Vec<NodeFault>,
+    /// Why they are unknown.
+    #[serde(rename = "node_faults_error", skip_serializing_if = "Option::is_none")]
+    error: Option<String>,
+}
+
+impl NodeFaults {
+    /// Reads them from the health report.
+    pub async fn fetch(client: &AdminClient, node: Option<i32>) -> Self {
+        match client.health_report().await {
+            Ok(health) => Self::among(&health.findings, node),
+            Err(error) => Self { faults: Vec::new(), error: Some(error.to_string()) },
         }
     }
-    if lines.is_empty() { String::new() } else { format!("\n{}", lines.concat()) }
+
+    fn among(findings: &[Finding], node: Option<i32>) -> Self {
+        let mut faults = Vec::new();
+        for Finding { code, objects, .. } in findings.iter().filter(|it| CODES.contains(&it.code)) {
+            if objects.is_empty() {
+                faults.push(NodeFault { code: code.clone(), object: None, detail: None });
+            }
+            for affected in objects.iter().filter(|it| node.is_none_or(|id| it.object == Object::Node(id))) {
+                let (object, detail) = (Some(affected.object.clone()), affected.detail.clone());
+                faults.push(NodeFault { code: code.clone(), object, detail });
+            }
+        }
+        Self { faults, error: None }
+    }
+
+    /// Whether the nodes are known to be sound. A voter that has not started yet is work in progress.
+    pub(super) fn are_sound(&self) -> bool {
+        self.error.is_none() && self.faults.iter().all(|it| it.code == FindingCode::VoterUnregistered)
+    }
+
+    /// Returns the warnings that follow a table of nodes.
+    pub fn warnings(&self) -> String {
+        if let Some(error) = &self.error {
+            return format!("\nThe state of the volumes and replicas is unknown: {error}\n");
+        }
+        let line = |NodeFault { code, object, detail }: &NodeFault| {
+            let detail = detail.as_ref().map_or_default(|it| format!(" ({})", visible(it)));
+            let object =
+                object.as_ref().map_or("a node that is hidden from this key".into(), Object::to_string);
+            format!("Warning: health reports {code} for {object}{detail}.\n")
+        };
+        let lines: String = self.faults.iter().map(line).collect();
+        if lines.is_empty() { lines } else { format!("\n{lines}") }
+    }
 }
 
 #[cfg(test)]
@@ -57,8 +99,12 @@ mod tests {
             finding("voter_unregistered", "node 3"),
             finding("node_down", "node 1"),
         ];
-        assert_eq!(warnings(&findings, Some(2)), "\nWarning: health reports volume_failed for node 2.\n");
-        assert_eq!(warnings(&findings, None).lines().count(), 3);
-        assert_eq!(warnings(&findings, Some(1)), "");
+        let of = |node| NodeFaults::among(&findings, node);
+        assert_eq!(of(Some(2)).warnings(), "\nWarning: health reports volume_failed for node 2.\n");
+        assert_eq!(of(None).warnings().lines().count(), 3);
+        assert_eq!(of(Some(1)).warnings(), "");
+        assert!(of(Some(3)).are_sound() && !of(Some(2)).are_sound());
+        let hidden = Finding { objects: Vec::new(), ..finding("volume_unmounted", "node 1") };
+        assert!(!NodeFaults::among(&[hidden], None).are_sound());
     }
 }

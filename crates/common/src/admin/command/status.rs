@@ -5,10 +5,10 @@ use chronik_admin_types::v1::{FAULT_TOLERANCE, FaultTolerance, LIST_PARTITIONS, 
 use clap::Args;
 use serde::Serialize;
 
-use super::{CommandError, CommonArgs, HELP_END, Report, Session, present};
+use super::{CommandError, CommonArgs, HELP_END, NodeFaults, Report, Session, present};
 use crate::admin::render::{is_behind, problems, render_status};
 
-/// The exit code for a cluster that is unhealthy.
+/// The exit code for a cluster that is not known to be healthy.
 const UNHEALTHY: u8 = 10;
 
 /// The arguments of `status`.
@@ -27,6 +27,8 @@ struct ClusterStatus<'a> {
     status: &'a Status,
     #[serde(skip_serializing_if = "Option::is_none")]
     fault_tolerance: Option<&'a FaultTolerance>,
+    #[serde(flatten)]
+    faults: &'a NodeFaults,
 }
 
 impl StatusArgs {
@@ -44,20 +46,16 @@ impl StatusArgs {
         };
         // The status is shown even if this addition fails.
         let tolerance = client.fetch(&FAULT_TOLERANCE, [], &[]).await.ok();
-        let faults = if self.common.output.is_for_people() {
-            super::node_faults::node_faults(&client, None).await
-        } else {
-            String::new()
-        };
-        let is_well = problems(&status).is_empty();
+        let faults = NodeFaults::fetch(&client, None).await;
+        let is_well = problems(&status).is_empty() && faults.are_sound();
         let next = || format!("\n{}", session.next("For causes and remedies", "health", &self.common));
         let report = present(
             self.common.output,
             "ClusterStatus",
-            &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref() },
+            &ClusterStatus { status: &status, fault_tolerance: tolerance.as_ref(), faults: &faults },
             |_| {
                 render_status(&status, &lagging, tolerance.as_ref())
-                    + &faults
+                    + &faults.warnings()
                     + &if is_well { String::new() } else { next() }
             },
             || status.nodes.iter().map(|node| node.node_id.to_string()).collect(),

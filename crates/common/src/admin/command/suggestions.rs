@@ -51,6 +51,11 @@ impl Suggestions {
         format!("{} {}", self.program(), arguments.then(self.trailing.clone()))
     }
 
+    /// Introduces a command line as one for an administrator. [`Self::text`] leaves it as it is.
+    pub fn for_administrator(line: &str) -> String {
+        format!("{FOR_ADMINISTRATOR} run {line}")
+    }
+
     /// Addresses every command in a text.
     pub fn text(&self, text: &str) -> String {
         let (program, flags) = (self.program(), self.trailing.to_string());

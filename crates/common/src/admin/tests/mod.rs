@@ -89,6 +89,7 @@ fn removal() -> OperationView {
         partitions_done: 5,
         bytes_total: 3 << 30,
         bytes_done: 5 << 28,
+        is_unmeasured: false,
         eta_seconds: Some(125),
         blocked_on: vec![BlockedOn {
             object: "my-topic-0".into(),

@@ -7,6 +7,13 @@ async fn status(urls: &[String]) -> Result<Report, CommandError> {
     run(&format!("status{}", admin(urls)), &FakeConsole::log()).await
 }
 
+/// A node that responds to a few runs of `status`, and has no route for the fault tolerance.
+async fn healthy_node() -> FakeNode {
+    let health = serde_json::json!({ "verdict": "healthy", "node_id": 1, "findings": [] });
+    let run = |_| [Reply::ok(&healthy()), Reply::problem(404, "not_found"), Reply::ok(&health)];
+    FakeNode::with((0..5).flat_map(run).collect()).await
+}
+
 async fn status_with(arguments: &str, environment: &Environment) -> Result<Report, CommandError> {
     run_with(&format!("status {arguments}"), environment, &FakeConsole::log()).await
 }
@@ -38,6 +45,21 @@ async fn an_unhealthy_cluster_is_shown_and_exits_with_10() {
     let fault = "\nWarning: health reports wal_volume_failed for node 3.\n";
     let next = format!("{fault}\nFor causes and remedies:\n  chronikctl health --admin {}\n", node.url());
     assert_eq!(report, Report { text: render_status(&wounded(), &[], None) + &next, exit_code: 10 });
+}
+
+#[tokio::test]
+async fn a_failed_or_unknown_volume_exits_with_10_also_in_json() {
+    let finding = serde_json::json!({
+        "code": "volume_failed", "severity": "critical", "message": "", "count": 1, "objects": ["node 3"]
+    });
+    let failed =
+        Reply::ok(&serde_json::json!({ "verdict": "critical", "node_id": 1, "findings": [finding] }));
+    let absent = || Reply::problem(404, "not_found");
+    for (health, field) in [(failed, "node_faults"), (absent(), "node_faults_error")] {
+        let node = FakeNode::with(vec![Reply::ok(&healthy()), absent(), health]).await;
+        let report = status_with(&format!("-o json --admin {}", node.url()), &environment()).await.unwrap();
+        assert!(report.exit_code == 10 && report.text.contains(&format!("\"{field}\":")), "{report:?}");
+    }
 }
 
 #[tokio::test]
@@ -115,7 +137,7 @@ async fn without_a_key_no_request_is_sent() {
 
 #[tokio::test]
 async fn the_key_and_the_nodes_are_found_through_the_configuration() {
-    let node = FakeNode::serving(&healthy()).await;
+    let node = healthy_node().await;
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("node.toml");
     let text = format!("data_dir = {:?}\n[advertise]\nadmin = \"{}\"\n", dir.path(), node.address());
@@ -133,7 +155,7 @@ async fn the_key_and_the_nodes_are_found_through_the_configuration() {
 
 #[tokio::test]
 async fn a_node_that_is_named_gets_the_key_of_the_configuration_that_is_named() {
-    let node = FakeNode::serving(&healthy()).await;
+    let node = healthy_node().await;
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("node.toml").display().to_string();
     std::fs::write(&config, format!("data_dir = {:?}\n", dir.path())).unwrap();
@@ -151,7 +173,7 @@ async fn a_node_that_is_named_gets_the_key_of_the_configuration_that_is_named() 
 
 #[tokio::test]
 async fn a_key_file_is_a_flag_and_beats_the_environment() {
-    let node = FakeNode::serving(&healthy()).await;
+    let node = healthy_node().await;
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), "from-the-file\n").unwrap();
     let arguments = format!("--admin {} --api-key-file {}", node.url(), file.path().display());
@@ -167,7 +189,7 @@ async fn usage_mistakes_exit_with_2() {
 
 #[tokio::test]
 async fn the_variable_may_name_several_nodes() {
-    let node = FakeNode::serving(&healthy()).await;
+    let node = healthy_node().await;
     let urls = format!("{}, {}", closed_address().await, node.url());
     let variables = [("CHRONIK_ADMIN_URL", urls.as_str()), ("CHRONIK_ADMIN_API_KEY", "correct-horse")];
     let console = FakeConsole::log();

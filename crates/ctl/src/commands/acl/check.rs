@@ -8,7 +8,7 @@ use chronik_acl::{
     CLUSTER_NAME, EVERY_PRINCIPAL, Operation, PatternType, Permission, ResourceType, WILDCARD, operations_on,
 };
 use chronik_admin_types::v1::{AclDecision, AclEntry, AclReason, CHECK_ACLS};
-use chronik_common::admin::command::{CommandError, Report};
+use chronik_common::admin::command::{CommandError, Report, Suggestions};
 use chronik_util::CommandLine;
 use chronik_util::screen::{hanging, line, paragraph};
 use clap::{ArgGroup, Args};
@@ -316,8 +316,8 @@ fn describe(all: &Outcome, is_bound: bool, width: Option<u16>) -> String {
         paragraph(&mut out, format_args!("To allow this:"));
     }
     for command in &all.commands {
-        let actor = if is_bound { "an administrator can run " } else { "" };
-        line(&mut out, format_args!("  {actor}{command}"));
+        let command = if is_bound { &Suggestions::for_administrator(command) } else { command };
+        line(&mut out, format_args!("  {command}"));
     }
     if all.checks.iter().any(|check| check.decision.reason == AclReason::DenyAcl) {
         hanging(

@@ -2,7 +2,7 @@
 
 use chronik_admin_types::v1::{LIST_TOPICS, TOPIC_USAGE, TopicView, Topics};
 use chronik_common::admin::command::{CommandError, Output, Report};
-use chronik_util::units::bytes;
+use chronik_util::units::{bytes, grouped};
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
@@ -130,7 +130,11 @@ pub(super) fn table(topics: &Topics, uses: &LastUses, sort: Sort, width: Option<
             topic.partitions.to_string(),
             topic.replication_factor.to_string(),
             topic.unhealthy_partitions.to_string(),
-            topic.records.to_string(),
+            format!(
+                "{}{}",
+                if topic.is_upper_bound { "≤" } else { "" },
+                grouped(topic.records.unsigned_abs())
+            ),
             bytes(topic.bytes),
             format!("{:.0}", topic.records_per_second),
             bytes(whole(topic.bytes_per_second)),

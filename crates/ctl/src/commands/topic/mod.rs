@@ -375,9 +375,6 @@ fn done(call: &Call<'_>, kind: &str, changed: &TopicAnswer) -> Result<Report, Co
 
 fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String {
     let summary = &topic.summary;
-    // The nodes count offsets, of which compaction leaves gaps.
-    let is_compacted =
-        topic.config.iter().any(|it| it.name == "cleanup.policy" && it.value.contains("compact"));
     let mut head = vec![
         ("Topic", summary.topic.clone()),
         ("Id", summary.topic_id.clone()),
@@ -388,7 +385,7 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
             "Records",
             format!(
                 "{}{} ({}/s)",
-                if is_compacted && summary.records > 0 { "at most " } else { "" },
+                if summary.is_upper_bound { "at most " } else { "" },
                 grouped(summary.records.unsigned_abs()),
                 grouped(whole(summary.records_per_second))
             ),
@@ -399,6 +396,14 @@ fn describe(topic: &TopicDetail, uses: &LastUses, width: Option<u16>) -> String 
     ];
     if !summary.unknown_partitions.is_empty() {
         let unknown = summary.unknown_partitions.len();
+        let totals = head.iter_mut().filter(|(name, _)| ["Records", "Bytes"].contains(name));
+        for (_, total) in totals {
+            *total = if unknown as u64 == summary.partitions {
+                "unknown".into()
+            } else {
+                format!("{total} in the reported partitions")
+            };
+        }
         head.push(("Not counted", format!("{unknown} of the partitions, which no leader has reported")));
     }
     let uncompacted: Vec<u64> =

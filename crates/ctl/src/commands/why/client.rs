@@ -31,10 +31,7 @@ pub(super) async fn run(call: &Call<'_>, name: &str, since: Option<i64>) -> Resu
         list = fetch(u64::MAX).await?;
     }
     let table = |width| {
-        let command = |words: &str| {
-            let actor = if call.target.needs_administrator(words) { "an administrator can run " } else { "" };
-            format!("{actor}{}", call.command(words))
-        };
+        let command = |words: &str| call.suggestion(words);
         call.target.suggestions.text(&render(&list.clone().by_application(), name, &command, width))
     };
     let names = || list.clients.iter().map(|it| it.name().to_owned()).collect();

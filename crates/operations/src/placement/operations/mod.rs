@@ -230,6 +230,7 @@ impl Placement {
             if let Outcome::OperationStarted(operation) = outcome {
                 let known = |image: &MetadataImage| image.operation(operation.id).is_some();
                 self.context.wait_until_applied(TIMEOUT, known).await;
+                self.progress.lock().entry(operation.id).or_default().is_from_start = true;
                 let image = self.context.metadata.image();
                 return Ok(self.view(&image, &operation, &plan, reports));
             }

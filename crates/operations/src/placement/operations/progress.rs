@@ -9,11 +9,13 @@ use tokio::time::Instant;
 pub(crate) struct HighestProgress {
     since: Instant,
     highest: Progress,
+    /// Whether this node has started the operation. Any other one knows only the bytes that were left when it first measured.
+    pub(super) is_from_start: bool,
 }
 
 impl Default for HighestProgress {
     fn default() -> Self {
-        Self { since: Instant::now(), highest: Progress::default() }
+        Self { since: Instant::now(), highest: Progress::default(), is_from_start: false }
     }
 }
 
@@ -31,6 +33,11 @@ impl HighestProgress {
         self.highest.percent = self.highest.percent.max(percent as u8);
     }
 
+    /// Whether the operation was still running at a measurement.
+    pub(super) fn has_measured(&self) -> bool {
+        self.highest != Progress::default()
+    }
+
     /// What is done, and the total: in bytes if there are any to copy, otherwise in partitions.
     fn share(&self) -> (u64, u64) {
         let Progress { partitions_total, partitions_done, bytes_total, bytes_done, .. } = self.highest;
@@ -44,7 +51,11 @@ impl HighestProgress {
         let left = total.saturating_sub(done);
         let eta =
             elapsed.saturating_mul(left).checked_div(done).filter(|_| left > 0).map(|ms| ms.div_ceil(1000));
-        OperationView { eta_seconds: eta, ..with_progress(view, self.highest) }
+        OperationView {
+            eta_seconds: eta,
+            is_unmeasured: !self.is_from_start,
+            ..with_progress(view, self.highest)
+        }
     }
 }
 

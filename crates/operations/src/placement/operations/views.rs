@@ -16,6 +16,7 @@ use chronik_metadata::{
 };
 use chronik_node::base::errors::{ServiceError, unknown};
 use chronik_planner::Plan;
+use chronik_util::units::count;
 
 /// The most moves that are shown of a plan.
 const MOVES_SHOWN: usize = 1000;
@@ -127,13 +128,18 @@ impl Placement {
         let view = blank(operation);
         match &operation.state {
             OperationState::Running => self.running_view(image, operation, plan, reports),
-            OperationState::Done => OperationView {
-                state: State::Done,
-                percent: 100,
-                partitions_done: view.partitions_total,
-                message: format!("{} is done", operation.kind),
-                ..self.with_progress(operation, view)
-            },
+            OperationState::Done => {
+                let view = self.with_progress(operation, view);
+                OperationView {
+                    state: State::Done,
+                    percent: 100,
+                    partitions_done: view.partitions_total,
+                    bytes_done: view.bytes_total,
+                    eta_seconds: None,
+                    message: format!("{} is done", operation.kind),
+                    ..view
+                }
+            }
             OperationState::Failed { reason } => OperationView {
                 state: State::Failed,
                 message: reason.to_string(),
@@ -152,9 +158,9 @@ impl Placement {
         if let Some(progress) = operation.progress {
             return super::progress::with_progress(view, progress);
         }
-        match self.progress.lock().get(&operation.id) {
+        match self.progress.lock().get(&operation.id).filter(|it| it.is_from_start && it.has_measured()) {
             Some(tracked) => tracked.complete(view),
-            None => view,
+            None => OperationView { is_unmeasured: view.partitions_total > 0, ..view },
         }
     }
 
@@ -187,9 +193,9 @@ impl Placement {
         let message = match state {
             State::Removing => format!("{}: nothing is left to move", operation.kind),
             _ => format!(
-                "{}: {} partitions are moving, {partitions} are left",
+                "{}: {} moving, {partitions} left",
                 operation.kind,
-                in_flight.len()
+                count(in_flight.len() as u64, "partition")
             ),
         };
         let mut plan_shown = in_flight;
@@ -239,6 +245,7 @@ fn blank(operation: &Operation) -> OperationView {
         partitions_done: 0,
         bytes_total: 0,
         bytes_done: 0,
+        is_unmeasured: false,
         eta_seconds: None,
         blocked_on: Vec::new(),
         started_at_ms: operation.started_ms,

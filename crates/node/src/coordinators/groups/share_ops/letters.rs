@@ -135,7 +135,7 @@ fn check_record_rights(caller: &Caller, writes: bool) -> Result<(), ServiceError
         return Ok(());
     }
     let message = format!("sending these dead letters back requires {rights}");
-    let remedy = "use such a key; an admin can create one with chronikctl key create";
+    let remedy = "use such a key; an administrator can create one with chronikctl key create";
     Err(ServiceError::new(ErrorKind::Forbidden, Forbidden, message, remedy))
 }
 
