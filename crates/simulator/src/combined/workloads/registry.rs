@@ -10,6 +10,7 @@ use super::Workload;
 use crate::clients::archive::schemas::Schemas;
 use crate::combined::scenario::Round;
 use crate::combined::world::World;
+use crate::parts::Part;
 
 pub struct Registry {
     schemas: Schemas,
@@ -38,9 +39,13 @@ impl Registry {
 
 impl Workload for Registry {
     /// Snapshots may follow, which must have the first schema.
-    fn end_round(&mut self, world: &mut World, _: Round) -> Result<(), String> {
+    fn end_round(&mut self, world: &mut World, round: Round) -> Result<(), String> {
         if let Some(task) = self.task.take_if(|task| task.is_finished()) {
             return world.clients.result(task);
+        }
+        // The nodes are upgraded in the first round with faults.
+        if world.has(Part::Upgrade) && !round.has_faults {
+            return Ok(());
         }
         let session = world.session("registrar");
         world.wait_for(self.schemas.clone().prepare(session))
