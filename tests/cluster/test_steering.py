@@ -171,11 +171,13 @@ def test_a_skip_needs_the_partition_if_a_consumer_is_stuck_on_several():
     with clusters.Cluster(1, settings=clusters.UNHURRIED | {"broker": QUICK}) as single:
         (node,) = single.nodes
         checker.create(single, "orders", 2, replication=1)
-        produce(single, "orders", (0, 1), 4)
+        produce(single, "orders", (0,), 4)
         assert node.ctl("group", "reset-offsets", "billing", "--topic", "orders", "--to-earliest", "--yes").returncode == 0
 
         def skip():
             return node.ctl("group", "skip", "billing", "--dry-run")
 
-        until(lambda: "stuck on several partitions" in " ".join(skip().stderr.split()), lambda: f"an error: {skip()}", 120, 1)
+        until(lambda: skip().returncode == 0, lambda: f"the group is stuck: {skip()}", 120, 1)
+        produce(single, "orders", (1,), 4)
+        assert "several partitions of one consumer: orders-0, orders-1" in " ".join(skip().stderr.split())
         assert node.ctl("group", "skip", "billing", "orders-1", "--yes").returncode == 0

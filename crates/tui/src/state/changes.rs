@@ -91,10 +91,10 @@ impl State {
                 let GroupSummary { group, stuck_on, .. } = self.selected_group()?;
                 // A consumer that keeps retrying a record does not count as stuck, so its partition has to be named.
                 let partitions = self.queries.group(group).into_iter().flat_map(|detail| &detail.partitions);
-                let behind = partitions.filter(|it| it.lag > Some(0)).max_by_key(|it| it.lag);
-                // The node finds a stuck partition itself, and rejects the skip if that is ambiguous.
-                let partition =
-                    behind.filter(|_| stuck_on.is_none()).map(|it| format!("{}-{}", it.topic, it.partition));
+                let behind: Vec<_> = partitions.filter(|it| it.lag != Some(0)).collect();
+                // Among several, the node finds the stuck partition, and rejects the skip if that is ambiguous.
+                let only = behind.first().filter(|_| behind.len() == 1 && stuck_on.is_none());
+                let partition = only.map(|it| format!("{}-{}", it.topic, it.partition));
                 let line = partition
                     .iter()
                     .fold(CommandLine::new("group skip").operand(group), CommandLine::operand);

@@ -7,8 +7,8 @@ use chronik_admin_types::ErrorCode::{
     NothingToSkip, OffsetMoved, StreamsGroup, UnstableOffsets, UnsteerableClient,
 };
 use chronik_admin_types::v1::{
-    GroupPartition, GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest,
-    ResetOffsetsRequest, ResetTo, SkipRecordsRequest,
+    GroupPause, OffsetChange, OffsetsReport, PARTLY_PAUSED, PAUSED, PauseGroupRequest, ResetOffsetsRequest,
+    ResetTo, SkipRecordsRequest,
 };
 use chronik_cluster::calls::Timeouts;
 use chronik_coordinator::consumer::SteeringObstacle;
@@ -23,7 +23,7 @@ use super::reset::selection;
 use super::{ConsumerGroups, visible};
 use crate::base::caller::Caller;
 use crate::base::errors::{
-    ServiceError, conflict, invalid, leaderless, partition_named, shortened, unavailable,
+    ServiceError, conflict, invalid, leaderless, listed, partition_named, shortened, unavailable,
 };
 use crate::data::record_access::RecordAccess;
 
@@ -275,13 +275,15 @@ impl ConsumerGroups {
         let stuck = stuck.ok_or_else(|| {
             conflict(NotStuck, format!("group '{group}' is not stuck on any partition"), hint)
         })?;
-        // One bad record stops all partitions of a consumer, and the others have only good ones.
-        if let Some(other) =
-            stuck_on(waiting.filter(|it| *it != stuck && it.member_id == stuck.member_id), now_ms)
-        {
-            let GroupPartition { topic, partition, .. } = stuck;
+        // One bad record stops all partitions of a consumer. It need not be in the one that has waited longest.
+        let others: Vec<_> = waiting
+            .filter(|it| *it != stuck && it.member_id == stuck.member_id && it.lag != Some(0))
+            .collect();
+        if !others.is_empty() {
+            let names = [stuck].into_iter().chain(others).map(|it| format!("{}-{}", it.topic, it.partition));
             let detail = format!(
-                "group '{group}' is stuck on several partitions of one consumer, such as {topic}-{partition} and {other}"
+                "group '{group}' may be stuck on any of several partitions of one consumer: {}",
+                listed(names).unwrap_or_default()
             );
             return Err(invalid(
                 InvalidRequest,
