@@ -151,7 +151,9 @@ pub(crate) fn keys(state: &State, buffer: &mut Buffer, row: Rect) {
 fn mode(state: &State) -> Line<'static> {
     if state.past().is_some() {
         let ago = duration(seconds_between(state.shown_ms(), state.timeline().1));
-        return Span::styled(format!("{ago} ago"), INK).into();
+        let is_estimated = state.data().past.is_before_start(state.shown_ms());
+        let caveat = if is_estimated { ", leaders estimated" } else { "" };
+        return Span::styled(format!("{ago} ago{caveat}"), INK).into();
     }
     match (state.scene(), state.armed()) {
         (Scene::Recording, _) => Span::styled("recording", DIM),

@@ -296,6 +296,14 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         || partitions == 0
         || data.model.partitions().iter().any(|view| view.max_lag_bytes.is_some());
     let finding = |code: FindingCode| data.findings().iter().find(|finding| finding.code == code);
+    // The states before the dashboard's start are estimates, but the nodes have recorded the findings.
+    let is_estimated = data.past.is_before_start(data.now_ms);
+    let lacks_findings = data.findings().is_empty() && data.past.condition(data.now_ms) != Condition::Healthy;
+    let in_state = |name, partition_state, code, fault| match count(name, state(partition_state), fault) {
+        counted if !is_estimated => counted,
+        counted if lacks_findings => Counter { value: "-".into(), fault: None, ..counted },
+        _ => count(name, finding(code).map_or(0, |it| it.count), fault),
+    };
     let chip = |code| match finding(code) {
         Some(finding) if finding.severity < Severity::Critical => Some(WARNING_CHIP),
         _ => Some(BAD_CHIP),
@@ -319,13 +327,28 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         },
         Counter {
             name: "can lose",
-            value: data.model.tolerance.in_words(),
+            value: if is_estimated { "-".into() } else { data.model.tolerance.in_words() },
             min_width: 0,
             fault: data.findings().iter().any(|it| it.code.is_about_tolerance()).then_some(BOLD),
         },
-        count("leaderless", state(PartitionState::Leaderless), chip(FindingCode::LeaderlessPartitions)),
-        count("under min ISR", state(PartitionState::UnderMinIsr), chip(FindingCode::UnderMinIsrPartitions)),
-        count("under-replicated", state(PartitionState::UnderReplicated), Some(WARNING_CHIP)),
+        in_state(
+            "leaderless",
+            PartitionState::Leaderless,
+            FindingCode::LeaderlessPartitions,
+            chip(FindingCode::LeaderlessPartitions),
+        ),
+        in_state(
+            "under min ISR",
+            PartitionState::UnderMinIsr,
+            FindingCode::UnderMinIsrPartitions,
+            chip(FindingCode::UnderMinIsrPartitions),
+        ),
+        in_state(
+            "under-replicated",
+            PartitionState::UnderReplicated,
+            FindingCode::UnderReplicatedPartitions,
+            Some(WARNING_CHIP),
+        ),
         count("stuck groups", stuck, Some(WARNING_CHIP)),
         match count("lagging groups", (faulty as u64).saturating_sub(stuck), Some(BOLD)) {
             none @ Counter { fault: None, .. } if has_unknown_trend => Counter { value: "-".into(), ..none },
@@ -340,7 +363,7 @@ fn all(data: Data<'_>) -> Vec<Counter> {
         },
         Counter { name: "scrubbed", value: scrubbed(data), min_width: 0, fault: None },
     ];
-    if data.past.is_before_start(data.now_ms) && data.past.condition(data.now_ms) == Condition::Unknown {
+    if is_estimated && data.past.condition(data.now_ms) == Condition::Unknown {
         for counter in &mut all {
             (counter.value, counter.fault) = ("-".into(), None);
         }

@@ -232,7 +232,9 @@ fn draw_lane(
 pub(crate) fn lost(data: Data<'_>, node: i32) -> String {
     let object = Object::Node(node);
     let events = data.journal.events.iter();
-    let lost = events.filter(|event| event.object == object).find(|event| event.kind == EventKind::NodeDown);
+    let mut own = events.filter(|event| event.object == object);
+    let last = own.find(|event| matches!(event.kind, EventKind::NodeDown | EventKind::NodeUp));
+    let lost = last.filter(|event| event.kind == EventKind::NodeDown);
     let Some(event) = lost else { return "lost contact".into() };
     let how = if event.detail == Some(EventDetail::CleanStop) { "stopped" } else { "lost contact" };
     format!("{how} {} ago", duration(seconds_between(event.at_ms, data.now_ms)))

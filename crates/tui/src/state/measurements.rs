@@ -5,6 +5,7 @@ use std::sync::Arc;
 use chronik_admin_types::v1::{
     FindingCode, GroupSummary, Object, PartitionState, PastState, Snapshot, TrafficUsage,
 };
+use chronik_util::majority;
 use chronik_util::units::duration;
 
 use super::model::Model;
@@ -93,6 +94,17 @@ impl MeasurementCache {
                 view.isr.retain(|id| *id != node.node_id);
                 view.state = view.state.max(PartitionState::UnderReplicated);
             }
+        }
+        for view in &mut then.partitions {
+            let alive = view.replicas.iter().filter(|id| !lost.contains(&&Object::Node(**id))).count();
+            if alive < majority(view.replicas.len()) {
+                let view = Arc::make_mut(view);
+                (view.leader, view.state) = (None, PartitionState::Leaderless);
+            }
+        }
+        for node in &mut then.nodes {
+            node.leaders =
+                then.partitions.iter().filter(|view| view.leader == Some(node.node_id)).count() as u64;
         }
     }
 

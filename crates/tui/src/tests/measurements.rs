@@ -102,6 +102,8 @@ fn the_past_is_unknown_until_the_nodes_have_reported_it() {
         (topic.bytes, topic.bytes_per_second, state.data().groups()[0].lag, state.data().findings().len())
     };
     assert_eq!(orders(&state), (None, None, None, 0));
+    let shows = |state: &State, text: &str| screen(state, 160, 40).to_string().contains(text);
+    assert!(shows(&state, "leaderless -") && shows(&state, "leaders estimated"));
     let at_ms = NOW - 2 * DAY_MS;
     assert!(state.on(Event::Tick(NOW)).contains(&Action::Query(Question::PastState(at_ms))));
     let mut health = snapshot(1).health;
@@ -123,6 +125,7 @@ fn the_past_is_unknown_until_the_nodes_have_reported_it() {
     let alive: Vec<_> = state.data().nodes().iter().map(|node| node.alive).collect();
     assert_eq!((alive, state.data().groups().len()), (vec![true, false, true], 1));
     assert!(state.data().model.partitions().iter().all(|view| !view.isr.contains(&2)));
+    assert!(shows(&state, "under-replicated 0"), "the counts are those of the recorded findings");
     assert_eq!(state.data().past.condition(NOW - 2 * HOUR_MS), Condition::Unknown);
     types(&mut state, ":2h");
     state.on(Event::Key(crate::event::Key::Enter));

@@ -29,6 +29,9 @@ impl Past {
         let mut partitions = self.partitions(now, moment);
         undo_partitions(&mut partitions, &undone);
         restore_isrs(&mut partitions, journal, moment);
+        if is_before && self.condition(moment) == Condition::Healthy {
+            partitions.iter_mut().for_each(make_healthy);
+        }
         let partitions: Vec<_> = partitions.into_iter().map(Arc::new).collect();
         let mut nodes = self.steps.nodes_at(moment).unwrap_or(&now.nodes).clone();
         undo_nodes(&mut nodes, &undone);
@@ -200,7 +203,13 @@ fn undo_nodes(nodes: &mut [NodeView], events: &[&Event]) {
     }
 }
 
-/// Returns the worst state that is true of a partition, by the same rules as the server.
+/// Corrects a partition at a moment with a healthy verdict. Events that would undo a later outage can be missing.
+fn make_healthy(view: &mut PartitionView) {
+    view.isr.clone_from(&view.replicas);
+    view.leader = view.leader.or(view.replicas.first().copied());
+    view.state = state(view);
+}
+
 /// A partition that is leaderless now has no ISR from which changes could be undone. It had that of its last earlier change,
 /// or else all its replicas.
 fn restore_isrs(partitions: &mut [PartitionView], journal: &Journal, moment: i64) {
@@ -231,6 +240,7 @@ fn restore_isrs(partitions: &mut [PartitionView], journal: &Journal, moment: i64
     }
 }
 
+/// Returns the worst state that is true of a partition, by the same rules as the server.
 fn state(view: &PartitionView) -> PartitionState {
     let in_sync = view.isr.len();
     match () {
