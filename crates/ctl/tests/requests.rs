@@ -527,7 +527,13 @@ fn a_drain_is_over_when_the_node_leads_nothing() {
         (output.status.code(), String::from_utf8(output.stdout).unwrap(), node.requests().len())
     };
     let over = "Node 2 leads nothing now: 35 leaderships moved off it.\n".to_owned();
-    assert_eq!(run(&[], &[(200, drained), (200, &some), (200, &none)]), (Some(0), over, 3));
+    let all_led = r#"{"partitions":[],"total":0}"#;
+    assert_eq!(run(&[], &[(200, drained), (200, &some), (200, &none), (200, all_led)]), (Some(0), over, 4));
+    let leaderless = r#"{"total":1,"partitions":[
+        {"topic":"two","partition":1,"state":"leaderless","leader":null,"replicas":[2,3],"isr":[],"min_isr":1}]}"#;
+    let polls = [(200, &*none), (200, leaderless)].repeat(15);
+    let (code, printed, _) = run(&[], &[&[(200, drained)], &*polls].concat());
+    assert!(code == Some(10) && printed.contains("two-1: it has no leader"), "{printed}");
     let moving = "35 leaderships are moving off node 2.\n".to_owned();
     assert_eq!(run(&["--no-wait"], &[(200, drained)]), (Some(0), moving.clone(), 1));
     let (code, printed, _) = run(&["--timeout", "0"], &[(200, drained), (200, &some)]);

@@ -7,7 +7,7 @@ use chronik_admin_types::BlockedOn;
 use chronik_admin_types::v1::{DrainAnswer, LeadershipMove, Object};
 
 use super::Placement;
-use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, brokers_of};
+use chronik_metadata::{BrokerId, Command, MetadataError, MetadataImage, brokers_of, named_nodes};
 use chronik_node::base::errors::{ServiceError, TIMEOUT};
 use chronik_raft::GroupId;
 use chronik_raft::liveness::Leadership;
@@ -78,12 +78,16 @@ pub(crate) fn relief(
                 relief.moves.push(LeadershipMove { topic, partition: index, from: Some(node), to });
             } else {
                 let reason = if replicas.len() < 2 {
-                    "it has no other replica; move one to another node first"
+                    "it has no other replica; move one to another node first".to_owned()
                 } else {
-                    "no other replica is in sync on a node that may lead"
+                    let others: Vec<_> = replicas.into_iter().filter(|it| *it != node).collect();
+                    format!(
+                        "its other replicas, on {}, are down, behind, drained or impaired; start or undrain one",
+                        named_nodes(&others)
+                    )
                 };
                 let object = Object::Other(format!("{}-{index}", topic.name));
-                relief.blocked_on.push(BlockedOn { object, reason: reason.into() });
+                relief.blocked_on.push(BlockedOn { object, reason });
             }
         }
     }

@@ -36,10 +36,14 @@ fn a_partition_without_another_eligible_leader_stays_and_is_reported() {
         assert_eq!(moved.moves, []);
         moved.blocked_on.iter().map(|b| format!("{}: {}", b.object, b.reason)).collect::<Vec<_>>()
     };
-    let stuck = "no other replica is in sync on a node that may lead";
+    let stuck = |node| {
+        format!(
+            "its other replicas, on node {node}, are down, behind, drained or impaired; start or undrain one"
+        )
+    };
     assert_eq!(
         obstacles(&cluster(&[&[1, 2], &[1, 3]])),
-        [format!("orders-0: {stuck}"), format!("orders-1: {stuck}")]
+        [format!("orders-0: {}", stuck(2)), format!("orders-1: {}", stuck(3))]
     );
     let alone = "orders-0: it has no other replica; move one to another node first";
     assert_eq!(obstacles(&cluster(&[&[1]])), [alone]);

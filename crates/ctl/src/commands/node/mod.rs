@@ -1,29 +1,21 @@
 //! `node`: shows the nodes of the cluster, and moves leaderships off a node.
 
 mod can_stop;
+mod drain;
 mod list;
 mod replace;
 pub(crate) mod restart_plan;
 mod scale_down;
 pub(crate) mod settings;
 
-use std::time::Duration;
-
-use chronik_admin_types::v1::{
-    DESCRIBE_NODE, DRAIN_NODE, DrainAnswer, DrainRequest, LIST_PARTITIONS, NodeView, UNDRAIN_NODE,
-};
-use chronik_common::admin::command::{
-    AddNodeArgs, CommandError, INTERRUPTED, RemoveNodeArgs, Report, TIMED_OUT, node_id,
-};
-use chronik_common::admin::{AdminClient, blockers};
-use chronik_util::input::seconds;
-use chronik_util::screen::line;
-use chronik_util::units::{bytes, count, duration, grouped};
+use chronik_admin_types::v1::{DESCRIBE_NODE, NodeView};
+use chronik_common::admin::command::{AddNodeArgs, CommandError, RemoveNodeArgs, Report, node_id};
+use chronik_util::units::{bytes, duration, grouped};
 use clap::{Args, Subcommand};
 use serde::Serialize;
-use tokio::time::{Instant, sleep};
 
 use self::can_stop::CanStopArgs;
+use self::drain::{DrainArgs, UndrainArgs};
 use self::list::{ListArgs, state};
 use self::replace::ReplaceArgs;
 use self::scale_down::ScaleDownArgs;
@@ -31,9 +23,7 @@ use crate::commands::cluster::{ClusterCommand, WithDryRun};
 use crate::commands::traffic::Excerpt;
 use crate::support::call::{Call, help_end};
 use crate::support::completion;
-use crate::support::confirm::{ChangeArgs, Risk};
 use crate::support::table::{facts, known, whole, word};
-use crate::support::waiting::{deadline_in, until};
 
 /// The subcommands for nodes.
 #[derive(Debug, Clone, Subcommand)]
@@ -79,51 +69,6 @@ pub struct DescribeArgs {
     pub node_id: i32,
 }
 
-/// The arguments of `node drain`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&[
-    "node drain 2 --dry-run", "node drain 2 --reason \"kernel update\"", "node undrain 2",
-]))]
-pub struct DrainArgs {
-    /// Id of the node
-    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
-    pub node_id: i32,
-
-    /// Do not wait until the node leads nothing
-    #[arg(long, conflicts_with_all = ["timeout", "dry_run"])]
-    pub no_wait: bool,
-
-    /// Stop waiting after this long, such as 90 (seconds) or 5m; the leadership transfers continue
-    #[arg(long, value_name = "SECONDS", value_parser = seconds, conflicts_with = "dry_run")]
-    pub timeout: Option<u64>,
-
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-}
-
-/// The arguments of `node undrain`.
-#[derive(Debug, Clone, Args)]
-#[command(after_help = help_end(&["node undrain 2"]))]
-pub struct UndrainArgs {
-    /// Id of the node
-    #[arg(value_name = "ID", value_parser = node_id(), add = completion::nodes())]
-    pub node_id: i32,
-
-    /// Dry-run and confirmation options.
-    #[command(flatten)]
-    pub change: ChangeArgs,
-}
-
-/// The exit code of a drain that cannot be completed, because a partition has no other replica in sync.
-const BLOCKED: u8 = 10;
-
-/// The pause between two checks of what a node still leads.
-const POLL: Duration = Duration::from_millis(500);
-/// How long a drain makes no progress before it names the remaining partitions, and how many it names.
-const EXPLAIN_AFTER: Duration = Duration::from_secs(5);
-const MAX_REMAINING: usize = 10;
-
 impl NodeCommand {
     pub(crate) async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
         match self {
@@ -157,113 +102,6 @@ impl DescribeArgs {
 #[derive(Serialize)]
 struct Body<'n> {
     node: &'n NodeView,
-}
-
-impl DrainArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client()?;
-        let effect = format!("move all leaderships off node {}", self.node_id);
-        call.pass(&self.change, &effect, Risk::Harmless)?;
-        let dry_run = self.change.dry_run;
-        let request = DrainRequest { dry_run, reason: self.change.reason.clone() };
-        let drained = client.send(&DRAIN_NODE, [&self.node_id.to_string()], &request).await?;
-        let (stage, exit_code) = if !drained.blocked_on.is_empty() {
-            (if dry_run { Stage::Planned } else { Stage::Moving }, BLOCKED)
-        } else if dry_run {
-            (Stage::Planned, 0)
-        } else if self.no_wait {
-            (Stage::Moving, 0)
-        } else {
-            match self.wait(call, &client).await? {
-                0 => (Stage::Over, 0),
-                exit_code => (Stage::Moving, exit_code),
-            }
-        };
-        show_drain(call, &drained, stage, exit_code)
-    }
-
-    /// Waits until the node leads nothing. Returns the exit code, which is 0 if that was reached.
-    async fn wait(&self, call: &Call<'_>, client: &AdminClient) -> Result<u8, CommandError> {
-        let console = call.session.console;
-        let deadline = self.timeout.map(deadline_in);
-        let leads_nothing = async {
-            let (mut shown, mut explain_at) = (None, None);
-            loop {
-                match client.fetch(&DESCRIBE_NODE, [&self.node_id.to_string()], &[]).await {
-                    Ok(node) if node.leaders == 0 => return Ok(0),
-                    Ok(node) if shown == Some(node.leaders) => {
-                        if explain_at.take_if(|at| *at <= Instant::now()).is_some() {
-                            self.name_remaining(call, client).await;
-                        }
-                    }
-                    Ok(NodeView { node_id, leaders, .. }) => {
-                        (shown, explain_at) = (Some(leaders), Some(Instant::now() + EXPLAIN_AFTER));
-                        console
-                            .progress(&format!("Node {node_id} still leads {}", count(leaders, "partition")));
-                    }
-                    Err(error) if error.is_passing() => {
-                        shown = None;
-                        console.progress(&format!("No update: {error}"));
-                    }
-                    Err(error) => return Err(error.into()),
-                }
-                sleep(POLL).await;
-            }
-        };
-        tokio::select! {
-            over = leads_nothing => over,
-            () = until(deadline) => Ok(TIMED_OUT),
-            () = console.interrupted() => Ok(INTERRUPTED),
-        }
-    }
-
-    /// Names the partitions that the node still leads. The wait continues if they cannot be listed.
-    async fn name_remaining(&self, call: &Call<'_>, client: &AdminClient) {
-        let query = [("leader", self.node_id.to_string()), ("limit", MAX_REMAINING.to_string())];
-        if let Ok(led) = client.fetch(&LIST_PARTITIONS, [], &query).await
-            && !led.partitions.is_empty()
-        {
-            let names: Vec<_> =
-                led.partitions.iter().map(|it| format!("{}-{}", it.topic, it.partition)).collect();
-            call.note(&format!(
-                "Waiting for {}. A transfer waits for a replica in sync, and for the records that share consumers hold.",
-                names.join(", ")
-            ));
-        }
-    }
-}
-
-impl UndrainArgs {
-    async fn run(self, call: &Call<'_>) -> Result<Report, CommandError> {
-        let client = call.client()?;
-        let effect = format!("move leaderships back to node {}", self.node_id);
-        call.pass(&self.change, &effect, Risk::Harmless)?;
-        let dry_run = self.change.dry_run;
-        let request = DrainRequest { dry_run, reason: self.change.reason };
-        let undrained = client.send(&UNDRAIN_NODE, [&self.node_id.to_string()], &request).await?;
-        let stage = if dry_run { Stage::Planned } else { Stage::Moving };
-        let exit_code = if undrained.blocked_on.is_empty() { 0 } else { BLOCKED };
-        show_drain(call, &undrained, stage, exit_code)
-    }
-}
-
-/// How far leaderships have moved.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
-    Planned,
-    Moving,
-    Over,
-}
-
-fn show_drain(
-    call: &Call<'_>,
-    response: &DrainAnswer,
-    stage: Stage,
-    exit_code: u8,
-) -> Result<Report, CommandError> {
-    let names = || vec![response.node_id.to_string()];
-    let report = call.report("NodeDrain", response, |_| render_drain(response, stage), names)?;
-    Ok(report.with_exit_code(exit_code))
 }
 
 fn describe(node: &NodeView) -> String {
@@ -312,39 +150,10 @@ fn milliseconds(us: u64) -> String {
     format!("{}.{} ms", us / 1000, us % 1000 / 100)
 }
 
-fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
-    let DrainAnswer { node_id, drained, moves, moves_total, blocked_on } = response;
-    let way = if *drained { "off" } else { "back to" };
-    let leaderships = count(*moves_total, "leadership");
-    let mut out = match (stage, moves_total) {
-        (Stage::Over, _) => format!("Node {node_id} leads nothing now: {leaderships} moved off it.\n"),
-        (Stage::Planned, _) => format!("{leaderships} would move {way} node {node_id}.\n"),
-        (Stage::Moving, 1) => format!("1 leadership is moving {way} node {node_id}.\n"),
-        (Stage::Moving, _) => format!("{leaderships} are moving {way} node {node_id}.\n"),
-    };
-    for m in moves {
-        line(
-            &mut out,
-            format_args!(
-                "  {}-{}: leader {} -> {}",
-                m.topic,
-                m.partition,
-                known(m.from, |id| id.to_string()),
-                m.to
-            ),
-        );
-    }
-    if *moves_total > moves.len() as u64 && !moves.is_empty() {
-        line(&mut out, format_args!("  and {} more", grouped(moves_total - moves.len() as u64)));
-    }
-    blockers(&mut out, "Cannot be moved", blocked_on);
-    out
-}
-
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::v1::{LeadershipMove, NodeInfo};
-    use chronik_admin_types::{BlockedOn, NodeState};
+    use chronik_admin_types::NodeState;
+    use chronik_admin_types::v1::NodeInfo;
 
     use super::*;
     use crate::support::table::at_each_width;
@@ -400,23 +209,5 @@ mod tests {
     fn a_node_is_described() {
         insta::assert_snapshot!("node_describe", describe(&nodes()[0]));
         insta::assert_snapshot!("node_describe_silent", describe(&nodes()[2]));
-    }
-
-    #[test]
-    fn a_drain_shows_what_moves_and_what_stays() {
-        let response = DrainAnswer {
-            node_id: 2,
-            drained: true,
-            moves: vec![LeadershipMove { topic: "orders".into(), partition: 3, from: Some(2), to: 1 }],
-            moves_total: 1,
-            blocked_on: vec![BlockedOn {
-                object: "logs-0".into(),
-                reason: "no other replica is in sync".into(),
-            }],
-        };
-        insta::assert_snapshot!("node_drain", render_drain(&response, Stage::Moving));
-        insta::assert_snapshot!("node_drain_plan", render_drain(&response, Stage::Planned));
-        let over = DrainAnswer { blocked_on: vec![], ..response };
-        insta::assert_snapshot!("node_drain_over", render_drain(&over, Stage::Over));
     }
 }
