@@ -61,7 +61,8 @@ impl Reader<'_> {
             let until_ms = if is_open && id.node == self.me { self.now_ms + 1 } else { block.until_ms };
             let mut states = block.health().into_iter().flatten().peekable();
             while let Some(state) = states.next() {
-                let period = state.at_ms.max(id.start_ms)..states.peek().map_or(until_ms, |next| next.at_ms);
+                let end_ms = states.peek().map_or(until_ms, |next| next.at_ms.min(until_ms));
+                let period = state.at_ms.max(id.start_ms)..end_ms;
                 if !period.is_empty() {
                     spans.push(Span { period, node: id.node, started_ms: block.started_ms, state });
                 }

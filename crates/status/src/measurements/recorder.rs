@@ -9,6 +9,9 @@ use chronik_metadata::BrokerId;
 use super::block::{Block, Resolution};
 use super::{BlockId, EncodedBlock, HealthState, Measure, STEP_MS, SeriesKey, round_down};
 
+/// A node that finishes a step later than this was paused, and knows nothing of that time.
+const MAX_DELAY_MS: i64 = STEP_MS / 2;
+
 /// What a node has measured since its previous sample.
 #[derive(Debug, Default)]
 pub struct Sample {
@@ -80,8 +83,8 @@ impl Recorder {
     pub fn next_step(&mut self, now_ms: i64) -> io::Result<Vec<EncodedBlock>> {
         let (id, mut changed) = (self.fine.id, vec![self.fine.encode()?]);
         let mut health = self.fine.health.last().cloned();
-        if now_ms < self.step_end_ms - STEP_MS {
-            // The clock was set back, so a new run records that time again.
+        if !(self.step_end_ms - STEP_MS..self.step_end_ms + MAX_DELAY_MS).contains(&now_ms) {
+            // If the clock was set back, a new run records that time again. If the node was paused, no run covers the pause.
             *self = Self::new(id.node, id.run.wrapping_add(1), now_ms);
             self.fine.health.extend(health.map(|state| HealthState { at_ms: now_ms, ..state }));
             return Ok(changed);

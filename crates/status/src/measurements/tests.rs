@@ -246,6 +246,17 @@ fn the_verdict_is_that_of_a_node_that_knew_the_cluster() {
             (DAY_MS, Verdict::Healthy, None)
         ]
     );
+    let mut paused = Store::new();
+    paused.run(2, 0..100_000, |at_ms| state(at_ms, Verdict::Critical, Some(FindingCode::NoMetadataLeader)));
+    let mut recorder = Recorder::new(1, 0, START);
+    for (at_ms, verdict) in [(0, Verdict::Healthy), (50_000, Verdict::Degraded), (60_000, Verdict::Degraded)]
+    {
+        let now_ms = START + at_ms + STEP_MS;
+        recorder.record(now_ms, state(at_ms, verdict, None));
+        recorder.next_step(now_ms).unwrap().into_iter().for_each(|block| paused.insert(block));
+    }
+    let in_pause = paused.query(None, |reader| reader.state(Some(START + 30_000))).health;
+    assert_eq!(in_pause.map(|it| it.verdict), Some(Verdict::Critical));
     let message = |audience, at_ms| {
         store
             .query(audience, |reader| reader.state(Some(START + at_ms)))
