@@ -181,3 +181,7 @@ def test_a_skip_needs_the_partition_if_a_consumer_is_stuck_on_several():
         produce(single, "orders", (1,), 4)
         assert "several partitions of one consumer: orders-0, orders-1" in " ".join(skip().stderr.split())
         assert node.ctl("group", "skip", "billing", "orders-1", "--yes").returncode == 0
+
+        assert node.ctl("topic", "alter", "orders", "--partitions", "3", "--yes").returncode == 0
+        produce(single, "orders", (2,), 1)
+        assert "orders-2" in skip().stderr, "its first record may be the bad one"

@@ -1,5 +1,7 @@
 //! Turns the keys for groups, topics and quotas into commands of `chronikctl`. The commands check the values.
 
+use std::collections::HashSet;
+
 use chronik_admin_types::v1::GroupSummary;
 use chronik_util::{CommandLine, input};
 
@@ -88,12 +90,20 @@ impl State {
                 input(format!("Reset the offsets of {group}"), hint, line)
             }
             Wish::Skip => {
-                let GroupSummary { group, stuck_on, .. } = self.selected_group()?;
+                let GroupSummary { group, stuck_on, topics, .. } = self.selected_group()?;
                 // A consumer that keeps retrying a record does not count as stuck, so its partition has to be named.
-                let partitions = self.queries.group(group).into_iter().flat_map(|detail| &detail.partitions);
+                let detail = self.queries.group(group).filter(|detail| detail.hidden_partitions == 0);
+                let partitions = detail.into_iter().flat_map(|detail| &detail.partitions);
+                let committed: HashSet<_> = partitions.clone().map(|it| (&it.topic, it.partition)).collect();
+                let model = self.data().model;
+                let mut all = topics.iter().flat_map(|topic| &model.partitions()[model.partitions_of(topic)]);
+                let is_known = all.all(|it| {
+                    committed.contains(&(&it.topic, it.partition))
+                        || it.high_watermark.is_some_and(|end| Some(end) == it.log_start_offset)
+                });
                 let behind: Vec<_> = partitions.filter(|it| it.lag != Some(0)).collect();
                 // Among several, the node finds the stuck partition, and rejects the skip if that is ambiguous.
-                let only = behind.first().filter(|_| behind.len() == 1 && stuck_on.is_none());
+                let only = behind.first().filter(|_| is_known && behind.len() == 1 && stuck_on.is_none());
                 let partition = only.map(|it| format!("{}-{}", it.topic, it.partition));
                 let line = partition
                     .iter()

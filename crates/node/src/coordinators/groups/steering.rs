@@ -276,11 +276,15 @@ impl ConsumerGroups {
             conflict(NotStuck, format!("group '{group}' is not stuck on any partition"), hint)
         })?;
         // One bad record stops all partitions of a consumer. It need not be in the one that has waited longest.
-        let others: Vec<_> = waiting
-            .filter(|it| *it != stuck && it.member_id == stuck.member_id && it.lag != Some(0))
-            .collect();
+        let others =
+            waiting.filter(|it| *it != stuck && it.member_id == stuck.member_id && it.lag != Some(0));
+        let mut others: Vec<_> = others.map(|it| format!("{}-{}", it.topic, it.partition)).collect();
+        if detail.share.is_none() {
+            others.extend(self.uncommitted_partitions(report, stuck.member_id.as_deref()).await);
+            others.extend((detail.hidden_partitions > 0).then(|| "those that the ACLs hide".to_owned()));
+        }
         if !others.is_empty() {
-            let names = [stuck].into_iter().chain(others).map(|it| format!("{}-{}", it.topic, it.partition));
+            let names = [format!("{}-{}", stuck.topic, stuck.partition)].into_iter().chain(others);
             let detail = format!(
                 "group '{group}' may be stuck on any of several partitions of one consumer: {}",
                 listed(names).unwrap_or_default()
@@ -292,6 +296,30 @@ impl ConsumerGroups {
             ));
         }
         Ok((stuck.topic.clone(), stuck.partition))
+    }
+
+    /// The partitions without a committed offset in which a member, or a group without members, may have met a record.
+    async fn uncommitted_partitions(&self, report: &GroupReport, member_id: Option<&str>) -> Vec<String> {
+        let image = self.context.metadata.image();
+        let committed: BTreeSet<_> = report.offsets.iter().map(|(topic, index, _)| (topic, *index)).collect();
+        let read: Vec<_> = if let Some(member) =
+            report.members.iter().find(|it| Some(&*it.member_id) == member_id)
+        {
+            member.assignment.iter().map(|(topic, index)| (topic, *index)).collect()
+        } else {
+            let topics = BTreeSet::from_iter(committed.iter().map(|(topic, _)| *topic));
+            let count = |topic| image.topic(topic).map_or(0, |it| it.partitions.len() as i32);
+            topics.into_iter().flat_map(|topic| (0..count(topic)).map(move |index| (topic, index))).collect()
+        };
+        let with_group = |(topic, index): (&String, i32)| {
+            let group = image.topic(topic)?.partitions.get(usize::try_from(index).ok()?)?.group;
+            Some((group, format!("{topic}-{index}")))
+        };
+        let (groups, names): (Vec<_>, Vec<_>) =
+            read.into_iter().filter(|it| !committed.contains(it)).filter_map(with_group).unzip();
+        let bounds = self.confirmed_bounds(&groups, Timeouts::DEFAULT).await.complete().unwrap_or_default();
+        let may_have_records = |group| bounds.get(group).is_none_or(|it| it.high_watermark > it.log_start);
+        groups.iter().zip(names).filter(|(group, _)| may_have_records(*group)).map(|(_, name)| name).collect()
     }
 
     /// Stores new offsets. If they are `relative` to the committed ones, those must not have changed.
