@@ -73,8 +73,9 @@ impl NodeFaults {
         }
         let line = |NodeFault { code, object, detail }: &NodeFault| {
             let detail = detail.as_ref().map_or_default(|it| format!(" ({})", visible(it)));
-            let object =
-                object.as_ref().map_or("a node that is hidden from this key".into(), Object::to_string);
+            let object = object
+                .as_ref()
+                .map_or("a node; only a key without a principal sees which".into(), Object::to_string);
             format!("Warning: health reports {code} for {object}{detail}.\n")
         };
         let lines: String = self.faults.iter().map(line).collect();

@@ -259,7 +259,7 @@ fn render_drain(response: &DrainAnswer, stage: Stage) -> String {
     if *moves_total > moves.len() as u64 && !moves.is_empty() {
         line(&mut out, format_args!("  and {} more", grouped(moves_total - moves.len() as u64)));
     }
-    blockers(&mut out, "Cannot be moved", blocked_on);
+    blockers(&mut out, if stage == Stage::Stalled { "Obstacles" } else { "Cannot be moved" }, blocked_on);
     out
 }
 
