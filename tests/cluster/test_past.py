@@ -39,10 +39,12 @@ def now_ms():
 
 
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):
-    with clusters.Cluster(3) as cluster:
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
         checker.create(cluster, topic)
         asked = cluster.leader(topic)
-        other, victim = cluster.others(asked)
+        # A node without a metadata leader has its own verdict, which the history omits.
+        metadata_leader = cluster.metadata_leader()
+        other, victim = sorted(cluster.others(asked), key=lambda node: node is not metadata_leader)
         with wire.Connection(asked.address) as connection:
             assert connection.produce(topic, 0, wire.record_batch([b"x" * 1000])).error == 0
         healthy = lambda: asked.admin("/admin/v1/health")["verdict"] == "healthy"

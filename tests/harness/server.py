@@ -22,6 +22,7 @@ from waiting import Failed, until
 from watchdog import WATCHDOG
 
 # Below Linux's ephemeral range: else a client's own socket could sit on the port of a server that is being restarted.
+# Above the ports of `chronikctl demo`, which knows nothing of the locks.
 PORTS = range(20000, 30000)
 # The kernel kills the process when the thread that started it has ended, however it did.
 TIED = ["setpriv", "--pdeathsig", "KILL", "--"]

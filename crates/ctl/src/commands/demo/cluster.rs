@@ -22,7 +22,7 @@ const NODES: usize = 3;
 const SERVICES: usize = 4;
 /// These ports lie below those that Linux gives to outgoing connections, one of which could otherwise take the port of
 /// a node that is dead.
-const PORTS: std::ops::Range<u16> = 20_000..30_000;
+const PORTS: std::ops::Range<u16> = 15_000..19_000;
 /// How long the nodes may take to become ready.
 const TIMEOUT: Duration = Duration::from_mins(1);
 const POLL: Duration = Duration::from_millis(50);
