@@ -21,6 +21,8 @@ pub struct Values {
 enum Defaults {
     #[default]
     None,
+    /// The object exists even without a value.
+    Unset,
     OfTopic(Arc<Topic>, TopicDefaults),
     OfAllNodes(TopicDefaults),
 }
@@ -34,7 +36,7 @@ impl Values {
     /// Returns a function from a name to its value in words, which is `None` only if the object does not exist.
     fn lookup(&self) -> impl Fn(&str) -> Option<String> {
         let defaults = LazyCell::new(move || match &self.defaults {
-            Defaults::None => Vec::new(),
+            Defaults::None | Defaults::Unset => Vec::new(),
             Defaults::OfTopic(topic, defaults) => describe(topic, defaults),
             Defaults::OfAllNodes(defaults) => describe_defaults(defaults),
         });
@@ -43,7 +45,9 @@ impl Values {
                 let entry = defaults.iter().find(|entry| entry.name == name)?;
                 Some(format!("{} (default)", entry.value))
             };
-            let unset = || (!self.set.is_empty()).then(|| "unset".to_owned());
+            let unset = || {
+                (!self.set.is_empty() || matches!(self.defaults, Defaults::Unset)).then(|| "unset".to_owned())
+            };
             self.set.get(name).cloned().or_else(default).or_else(unset)
         }
     }
@@ -61,9 +65,10 @@ impl Values {
 pub fn values_of(image: &MetadataImage, defaults: &TopicDefaults, object: &Object) -> Values {
     let values = match object {
         Object::Topic(name) => image.topic(name).map(|topic| values_of_topic(topic.clone(), defaults)),
-        Object::Group(name) => {
-            image.group_configs().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
-        }
+        Object::Group(name) => Some(Values {
+            set: image.group_configs().get(name).cloned().unwrap_or_default(),
+            defaults: Defaults::Unset,
+        }),
         Object::Subscription(name) => {
             image.client_metrics().get(name).map(|set| Values { set: set.clone(), ..Values::default() })
         }
@@ -197,6 +202,14 @@ pub(crate) mod tests {
             changed_values(&before, &after, "node 2").is_empty()
                 && changed_values(&before, &after, "all topics").is_empty()
         );
+    }
+
+    #[test]
+    fn the_removal_of_a_groups_last_setting_differs_from_its_first_setting() {
+        let unset = values_of(&MetadataImage::new(), DEFAULTS, &Object::Group("billing".into()));
+        let set = Values { set: [("a".into(), "1".into())].into(), ..unset.clone() };
+        let texts = [set.changed_to(&unset), unset.changed_to(&set)].map(|changes| changes[0].to_string());
+        assert_eq!(texts, ["a 1 → unset", "a unset → 1"]);
     }
 
     #[test]

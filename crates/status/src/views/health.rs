@@ -422,7 +422,7 @@ fn about_nodes(findings: &mut Findings, snapshot: &ClusterSnapshot, nodes: &[Nod
     findings.add(
         FindingCode::WrongAnswer,
         snapshot.wrong_responses.iter().map(|(node, what)| Affected::node(*node).with(what)).collect(),
-        |n| format!("{n} whose address gives no valid response: another process uses it, or the node hangs"),
+        |n| format!("{n} without a valid response: the node hangs, or another process uses its address"),
         "node list",
     );
     let open = snapshot.reports.iter().filter(|(_, known)| !known.node.open_ports.is_empty());

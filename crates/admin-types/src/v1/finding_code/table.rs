@@ -476,7 +476,7 @@ finding_codes! {
     ///
     /// [Finish the upgrade](../nodes/upgrade.md).
     VersionMismatch: Info, Local, Whole;
-    /// Another service or node responds at a node's address.
+    /// Another service or node responds at a node's address, or the node hangs.
     ///
     /// For a joining node, run `chronikctl remove-node ID`, then add it with the correct address.
     WrongAnswer: Info, Local, CodeOnly;

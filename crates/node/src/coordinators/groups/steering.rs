@@ -281,7 +281,8 @@ impl ConsumerGroups {
         let mut others: Vec<_> = others.map(|it| format!("{}-{}", it.topic, it.partition)).collect();
         if detail.share.is_none() {
             others.extend(self.uncommitted_partitions(report, stuck.member_id.as_deref()).await);
-            others.extend((detail.hidden_partitions > 0).then(|| "those that the ACLs hide".to_owned()));
+            others
+                .extend((detail.hidden_partitions > 0).then(|| "a partition that the ACLs hide".to_owned()));
         }
         if !others.is_empty() {
             let names = [format!("{}-{}", stuck.topic, stuck.partition)].into_iter().chain(others);
