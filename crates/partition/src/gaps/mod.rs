@@ -48,7 +48,7 @@ pub(crate) struct GapIndexes {
 struct Entry {
     version: ScanVersion,
     /// Whether a batch of a transaction was read. The state of a restored or promoted log has no producers that show this.
-    has_unused_offsets: bool,
+    has_transactions: bool,
     used: Instant,
     period_start: Instant,
     index: GapIndex,
@@ -127,7 +127,7 @@ impl LivePartition {
 
     /// The offset from which the log has no gaps.
     fn gaps_end(&self) -> i64 {
-        let has_read_transactions = self.update_gaps(|entry| entry.has_unused_offsets);
+        let has_read_transactions = self.update_gaps(|entry| entry.has_transactions);
         let state = self.state.lock();
         if has_read_transactions || !state.transactions().is_empty() {
             return state.high_watermark();
@@ -164,7 +164,7 @@ impl LivePartition {
         let read = pieces.map(|pieces| Slice::default().with_batches(&pieces, &selection));
         let (described, slice) = self.describe_batches(first, prefix_end, read, true).await.ok()??;
         if slice.batches().flatten().any(|batch| batch.header.is_transactional()) {
-            self.update_gaps(|entry| entry.has_unused_offsets = true);
+            self.update_gaps(|entry| entry.has_transactions = true);
         }
         let batches: Vec<_> = described.into_iter().zip(slice.batches().flatten()).map(scanned).collect();
         (!batches.is_empty()).then_some(Scan { version, batches })
@@ -198,7 +198,7 @@ impl LivePartition {
         let version = self.scan_version();
         let new = || Entry {
             version,
-            has_unused_offsets: false,
+            has_transactions: false,
             used: now,
             period_start: now,
             index: GapIndex::default(),
