@@ -10,8 +10,8 @@ use std::error::Error;
 use std::path::Path;
 
 use chronik_status::measurements::{
-    COARSE_STEP_MS, Catalog, FINE_RETENTION_MS, Measure, RETENTION_MS, Recorder, STEP_MS, Sample, SeriesKey,
-    Version, WHOLE_TOPIC,
+    COARSE_STEP_MS, Catalog, FINE_RETENTION_MS, Measure, RETENTION_MS, Recorder, Sample, SeriesKey, Version,
+    WHOLE_TOPIC,
 };
 use uuid::Uuid;
 
@@ -77,17 +77,18 @@ fn main() -> Result<(), Box<dyn Error>> {
         let mut recorder = Recorder::new(i32::try_from(node + 1)?, 1, now_ms - RETENTION_MS);
         while recorder.step_end_ms() < now_ms {
             let end_ms = recorder.step_end_ms();
-            recorder.record(end_ms, cluster.sample(node));
             // One sample of each long step gives a block of the same size as thirty do.
-            let is_old = end_ms < now_ms - FINE_RETENTION_MS - COARSE_STEP_MS;
-            for block in
-                recorder.next_step(if is_old { end_ms - STEP_MS + COARSE_STEP_MS } else { end_ms })?
-            {
+            let is_sampled =
+                end_ms % COARSE_STEP_MS == 0 || end_ms >= now_ms - FINE_RETENTION_MS - COARSE_STEP_MS;
+            recorder.record(end_ms, if is_sampled { cluster.sample(node) } else { Sample::default() });
+            for block in recorder.next_step(end_ms)? {
                 catalog.insert(Version(block.id, block.revision), block.bytes.len() as u64);
                 blocks.insert(block.id, block.bytes);
             }
-            for id in catalog.prune(end_ms, u64::MAX) {
-                blocks.remove(&id);
+            if is_sampled {
+                for id in catalog.prune(end_ms, u64::MAX) {
+                    blocks.remove(&id);
+                }
             }
         }
     }
