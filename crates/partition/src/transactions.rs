@@ -82,13 +82,6 @@ impl LivePartition {
         self.state.lock().transactions().remembered().collect()
     }
 
-    /// Whether some offsets may have no record for consumers: those of markers, and of aborted or compacted records.
-    pub fn has_unused_offsets(&self) -> bool {
-        let state = self.state.lock();
-        !state.transactions().is_empty()
-            || state.cleaning().is_some_and(|order| state.first_kept() < order.below)
-    }
-
     /// The open transactions, the oldest first.
     pub fn open_transactions(&self) -> Vec<OpenTransaction> {
         let state = self.state.lock();

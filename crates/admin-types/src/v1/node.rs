@@ -229,7 +229,7 @@ pub struct DrainAnswer {
     pub node_id: i32,
     /// Whether it is drained now; for a dry run, whether it would be.
     pub drained: bool,
-    /// Leaderships that move (at most 1,000 are listed).
+    /// The planned transfers (at most 1,000 are listed). If one fails, an election can choose another leader.
     pub moves: Vec<LeadershipMove>,
     /// How many move altogether.
     pub moves_total: u64,

@@ -125,10 +125,19 @@ impl LivePartition {
         end.max(offsets.start)
     }
 
+    /// Whether some offsets may have no record for consumers: those of markers, and of aborted or compacted records.
+    pub fn has_unused_offsets(&self) -> bool {
+        let gaps_end = self.gaps_end();
+        self.state.lock().first_kept() < gaps_end
+    }
+
     /// The offset from which the log has no gaps.
     fn gaps_end(&self) -> i64 {
-        let has_read_transactions = self.update_gaps(|entry| entry.has_transactions);
+        let all = self.node.gaps.all.lock();
         let state = self.state.lock();
+        let is_current = |entry: &&Entry| entry.version.term == state.applied().term;
+        let has_read_transactions =
+            all.get(&self.id).filter(is_current).is_some_and(|it| it.has_transactions);
         if has_read_transactions || !state.transactions().is_empty() {
             return state.high_watermark();
         }
