@@ -38,6 +38,30 @@ def now_ms():
     return time.time() * 1000
 
 
+def test_after_a_pause_of_most_nodes_the_events_name_them_and_not_the_node_that_ran():
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        running = cluster.others(cluster.metadata_leader())[0]
+        paused = cluster.others(running)
+        began_ms = now_ms()
+        for node in paused:
+            node.pause()
+        # Long enough for the running node to close its connections.
+        time.sleep(15)
+        for node in paused:
+            node.resume()
+
+        def events():
+            return running.admin(f"/admin/v1/journal?since_ms={int(began_ms) - 1000}")["events"]
+
+        def pauses():
+            return {it["object"]: it["at_ms"] for it in events() if "was paused for" in it["message"]}
+
+        until(lambda: {f"node {node.id}" for node in paused} <= set(pauses()), "both pauses are recorded", 60)
+        assert all(at_ms < began_ms + 5000 for at_ms in pauses().values())
+        until(lambda: any("leads the metadata" in it["message"] for it in events()) or now_ms() > began_ms + 21_000, "the comparison", 60)
+        assert f"lost contact with node {running.id}" not in [it["message"] for it in events()]
+
+
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):
     with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
         checker.create(cluster, topic)

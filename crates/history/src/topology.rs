@@ -28,6 +28,17 @@ pub struct TopologySnapshot {
     pub leader: Option<BrokerId>,
 }
 
+impl TopologySnapshot {
+    /// Makes the comparison with a later snapshot report only the nodes whose state differs. A node that was paused in
+    /// between has lost contact with nodes that never failed.
+    pub fn omit_outages_until(&mut self, later: &Self) {
+        for (node, count) in &later.passages {
+            let earlier = self.passages.entry(*node).or_default();
+            *earlier = count - count.saturating_sub(*earlier) % 2;
+        }
+    }
+}
+
 /// A difference between two snapshots.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Observation {
@@ -350,5 +361,12 @@ mod tests {
         assert_eq!(reported(1, 3), [down, up], "started again at once");
         assert_eq!(reported(1, 8), [up, down], "only the last of many");
         assert_eq!(passages(&TopologySnapshot::default(), &snapshot(1), 3).collect::<Vec<_>>(), [up]);
+
+        let after_pause = |before, after| {
+            let (mut before, after) = (snapshot(before), snapshot(after));
+            before.omit_outages_until(&after);
+            passages(&before, &after, 3).collect::<Vec<_>>()
+        };
+        assert_eq!([after_pause(1, 3), after_pause(1, 4), after_pause(2, 5)], [vec![], vec![down], vec![up]]);
     }
 }

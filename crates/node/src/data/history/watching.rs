@@ -9,7 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::tasks::Task;
-use chronik_admin_types::v1::{Event, EventKind, numbers};
+use chronik_admin_types::v1::{Event, EventKind, Object, numbers};
+use chronik_util::units::duration;
 use tokio::time::Instant;
 
 use super::History;
@@ -24,6 +25,10 @@ const MOMENT: Duration = Duration::from_millis(100);
 const REST: u32 = 10;
 /// How late a change of leadership may be noticed.
 const SOON: Duration = Duration::from_secs(2);
+/// The shortest pause of a node that is an event.
+const MIN_PAUSE: Duration = Duration::from_secs(5);
+/// How long a node may take after a pause to replace the connections that its peers have closed.
+const RECONNECTION: Duration = Duration::from_secs(3);
 /// How long events are remembered while another node records them, in milliseconds.
 const REMEMBERED_MS: i64 = 60_000;
 /// The most milliseconds between the times at which two nodes see the same event.
@@ -46,12 +51,21 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
             // Finds a change that fell between two waits.
             () = tokio::time::sleep(pause) => generation != history.context.liveness.generation(),
         };
-        let mut events = Vec::new();
         if is_changed {
             tokio::time::sleep(MOMENT.max(took * REST)).await;
+        }
+        let was_paused = history.record_pause();
+        if was_paused {
+            tokio::time::sleep(RECONNECTION).await;
+        }
+        let mut events = Vec::new();
+        if is_changed || was_paused {
             let earlier = std::mem::replace(&mut generation, history.context.liveness.generation());
             let (began, after) =
                 (Instant::now(), history.topology((earlier == generation).then_some(&before)));
+            if was_paused {
+                before.omit_outages_until(&after);
+            }
             events = gatherer.take_in(now_ms(), differences(&before, &after, &mut lost));
             before = after;
             took = began.elapsed();
@@ -63,6 +77,21 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
 }
 
 impl History {
+    /// Records a long pause of this node, and returns whether there was one. If most nodes were paused, no metadata leader
+    /// has seen it.
+    fn record_pause(&self) -> bool {
+        let Some(pause) = self.context.liveness.take_longest_pause().filter(|it| it.length >= MIN_PAUSE)
+        else {
+            return false;
+        };
+        let node = self.context.id();
+        let message = format!("node {node} was paused for {}", duration(pause.length.as_secs()));
+        let event = self.recorder.event(Object::Node(node), message);
+        let at_ms = event.at_ms - (pause.end.elapsed() + pause.length).as_millis() as i64;
+        self.recorder.record(Entry::Event(Event { at_ms, ..event }));
+        true
+    }
+
     /// `unchanged` is an earlier snapshot whose leaderships still hold.
     fn topology(&self, unchanged: Option<&TopologySnapshot>) -> TopologySnapshot {
         TopologySnapshot {

@@ -18,8 +18,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use super::Liveness;
 use super::disk_pressure::room_to_wire;
+use super::{Liveness, Pause};
 use crate::core::liveness::contacts::Contact;
 use crate::core::liveness::heartbeats::HeartbeatQueue;
 use crate::core::liveness::isr_schedule::{Due, IsrSchedule};
@@ -90,6 +90,8 @@ impl Liveness {
                 if let Some(pause) = pauses.check(Instant::now()) {
                     info!(?pause, "this node was paused and could not receive heartbeats");
                     self.inner.contacts.lock().discount_pause(pause);
+                    let mut longest = self.inner.longest_pause.lock();
+                    *longest = longest.max(Some(Pause { length: pause, end: Instant::now() }));
                 }
                 self.notice_changes_of_contact(&peers);
                 let began = Instant::now();

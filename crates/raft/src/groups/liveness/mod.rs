@@ -61,6 +61,15 @@ pub struct Liveness {
     inner: Arc<Inner>,
 }
 
+/// A period in which this node's process or machine did not run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Pause {
+    /// How long it was.
+    pub length: Duration,
+    /// When it ended.
+    pub end: Instant,
+}
+
 struct Inner {
     me: i32,
     timing: Timing,
@@ -85,6 +94,8 @@ struct Inner {
     /// Counts the changes that [`Liveness::changed`] reports.
     generation: AtomicU64,
     elections_won: AtomicU64,
+    /// The longest pause of this node since the last call of [`Liveness::take_longest_pause`].
+    longest_pause: Mutex<Option<Pause>>,
     /// Whether this node's gossip announces a stop.
     is_stopping: AtomicBool,
     /// Whether this node closes its connections to the peers.
@@ -114,6 +125,7 @@ impl Liveness {
             changed: Notify::new(),
             generation: AtomicU64::new(0),
             elections_won: AtomicU64::new(0),
+            longest_pause: Mutex::default(),
             is_stopping: AtomicBool::new(false),
             is_closing: AtomicBool::new(false),
             retired: watch::Sender::new(None),
@@ -244,6 +256,11 @@ impl Liveness {
     /// reachable. By comparing two readings, a caller notices even a short outage between them.
     pub fn reachability_changes(&self) -> HashMap<i32, u64> {
         self.inner.contacts.lock().reachability_changes()
+    }
+
+    /// Returns the longest pause of this node since the last call.
+    pub fn take_longest_pause(&self) -> Option<Pause> {
+        self.inner.longest_pause.lock().take()
     }
 
     /// Elections that this node has won since it started.
