@@ -135,6 +135,18 @@ def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
     assert 'bytes_in_total{topic="handed-over"}' not in later.send("GET", "/metrics").text
 
 
+def test_the_next_owner_of_a_name_sees_no_settings_that_a_group_had(admin):
+    team, _ = onboard(admin, "tenant5", "admin")
+    grant(admin, "tenant5", "tenant5.", kind="group")
+    for group in ("configured", "tenant5.own"):
+        for value in ("12345", None):
+            admin.must("PATCH", f"groups/{group}", {"config": {"share.retry.backoff.ms": value}})
+    grant(admin, "tenant5", "configured", kind="group")
+    assert "12345" in admin.send("GET", "audit?object=group%20configured").text
+    assert "12345" not in team.send("GET", "audit?object=group%20configured").text
+    assert "12345" in team.send("GET", "audit?object=group%20tenant5.own").text
+
+
 def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded():
     with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
 
@@ -145,6 +157,7 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         holder, deleting, serving = sorted(cluster.nodes, key=lambda node: node.id != holder_id)
         admin = Caller(deleting)
         team = dataclasses.replace(onboard(admin, "tenant", "admin")[0], node=serving)
+        admin.must("PATCH", "groups/passed-group", {"config": {"share.retry.backoff.ms": "12345"}})
         admin.must("POST", "topics", {"topic": "passed", "partitions": 1})
         until(lambda: "created" in Caller(serving).send("GET", "journal?object=passed").text, "the creation is recorded", SECONDS)
 
@@ -154,12 +167,16 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
             assert (response.status, response.json()["code"]) == (503, "history_unavailable"), response.text
         admin.must("DELETE", "topics/passed")
         grant(admin, "tenant", "passed")
+        admin.must("PATCH", "groups/passed-group", {"config": {"share.retry.backoff.ms": None}})
+        grant(Caller(serving), "tenant", "passed-group", kind="group")
         deleting.kill()
         holder.start()
         until(lambda: team.send("GET", "why/topic%20passed").status == 200, "the team reads the history", SECONDS)
         recorded = Caller(serving).send("GET", "journal?object=passed").text
         assert "created" in recorded and "deleted" not in recorded
         assert "created" not in team.send("GET", "journal?object=passed").text
+        assert "12345" in Caller(serving).send("GET", "audit?object=group%20passed-group").text
+        assert "12345" not in team.send("GET", "audit?object=group%20passed-group").text
 
 
 @pytest.mark.slow

@@ -7,9 +7,11 @@ use std::collections::{BTreeSet, HashMap};
 use chronik_acl::Operation::{self, Describe, DescribeConfigs};
 use chronik_acl::{Authorizer, Binding, ResourceType};
 use chronik_admin_types::ErrorCode::HistoryUnavailable;
-use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_GROUP, DELETE_TOPIC, Object, UNDELETE_TOPIC};
+use chronik_admin_types::v1::{
+    ALTER_GROUP, CREATE_TOPIC, ChangedValue, DELETE_GROUP, DELETE_TOPIC, Object, UNDELETE_TOPIC,
+};
 use chronik_history::entry::is_made;
-use chronik_history::{Entry, ExactChange, Subject, Wanted};
+use chronik_history::{Entry, ExactChange, Subject, UNSET, Wanted};
 use chronik_metadata::MetadataImage;
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
 
@@ -32,18 +34,21 @@ pub(crate) async fn history_view(
 ) -> Result<Option<AclView>, ApiError> {
     let Some(view) = call.caller.view.clone() else { return Ok(None) };
     let mut search = Search::new(&view);
+    // The entry of a group's deletion may wait on a node that is down, so any entry may be the last one of its group.
+    let is_node_down =
+        call.context.metadata.image().brokers().keys().any(|id| !call.context.liveness.is_alive(*id));
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
     let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
     loop {
-        let fits = Box::new(|entry: &Entry| {
-            changed_acl(entry).is_some() || deleted(entry).is_some() || created(entry).is_some()
+        let fits = Box::new(move |entry: &Entry| {
+            changed_acl(entry).is_some() || last_of(entry, is_node_down).is_some() || created(entry).is_some()
         });
         let wanted = Wanted { since_ms, until_ms: next_until_ms, limit: usize::MAX, fits };
         let recalled = call.history.recall(wanted).await;
         if recalled.end.is_none() && call.history.has_topic() {
             return Err(unreadable());
         }
-        recalled.entries.iter().rev().for_each(|entry| search.step_back(entry));
+        recalled.entries.iter().rev().for_each(|entry| search.step_back(entry, is_node_down));
         let has_reached_period = next_until_ms.unwrap_or(i64::MAX) <= until_ms.unwrap_or(i64::MAX);
         match recalled.unread_until_ms.filter(|ms| next_until_ms.is_none_or(|last| *ms < last)) {
             Some(ms) if !has_reached_period => next_until_ms = Some(ms),
@@ -80,12 +85,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn step_back(&mut self, entry: &Entry) {
+    fn step_back(&mut self, entry: &Entry, is_node_down: bool) {
         if let Some(binding) = changed_acl(entry) {
             self.acls.withdraw(binding);
         } else if let Some(topic) = created(entry) {
             self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
-        } else if let Some((kind, name)) = deleted(entry)
+        } else if let Some((kind, name)) = last_of(entry, is_node_down)
             && self.has_passed(&self.acls, kind, name)
         {
             self.hide(kind, name, entry.at_ms());
@@ -135,6 +140,21 @@ fn created(entry: &Entry) -> Option<&str> {
     let Entry::Change(change) = entry else { return None };
     let Object::Topic(name) = &change.object else { return None };
     (is_made(change) && change.has_action(&[CREATE_TOPIC.action(), UNDELETE_TOPIC.action()])).then_some(name)
+}
+
+/// The object that may have ended with an entry.
+fn last_of(entry: &Entry, is_node_down: bool) -> Option<(ResourceType, &str)> {
+    match entry.object() {
+        Object::Group(name) if is_node_down || removes_settings(entry) => Some((ResourceType::Group, name)),
+        _ => deleted(entry),
+    }
+}
+
+/// A group that has only settings cannot be deleted. It ends with the last of them.
+fn removes_settings(entry: &Entry) -> bool {
+    let Entry::Change(change) = entry else { return false };
+    let is_removed = |value: &ChangedValue| value.new.as_deref().is_none_or(|it| it == UNSET);
+    is_made(change) && change.has_action(&[ALTER_GROUP.action()]) && change.values.iter().all(is_removed)
 }
 
 fn deleted(entry: &Entry) -> Option<(ResourceType, &str)> {
