@@ -51,14 +51,18 @@ def test_after_a_pause_of_most_nodes_the_events_name_them_and_not_the_node_that_
             node.resume()
 
         def events():
-            return running.admin(f"/admin/v1/journal?since_ms={int(began_ms) - 1000}")["events"]
+            return paused[0].admin(f"/admin/v1/journal?since_ms={int(began_ms) - 1000}")["events"]
 
         def pauses():
             return {it["object"]: it["at_ms"] for it in events() if "was paused for" in it["message"]}
 
         until(lambda: {f"node {node.id}" for node in paused} <= set(pauses()), "both pauses are recorded", 60)
         assert all(at_ms < began_ms + 5000 for at_ms in pauses().values())
-        until(lambda: any("leads the metadata" in it["message"] for it in events()) or now_ms() > began_ms + 21_000, "the comparison", 60)
+        until(lambda: all(node.admin("/admin/v1/health")["verdict"] == "healthy" for node in paused), "all are in contact", 60)
+        # A node compares the cluster's state 3 s after its pause. A later event shows that it has done so.
+        running.stop()
+        stop = f"node {running.id} has stopped"
+        until(lambda: stop in [it["message"] for it in events()], "the stop is recorded", 60)
         assert f"lost contact with node {running.id}" not in [it["message"] for it in events()]
 
 

@@ -135,16 +135,25 @@ def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
     assert 'bytes_in_total{topic="handed-over"}' not in later.send("GET", "/metrics").text
 
 
-def test_the_next_owner_of_a_name_sees_no_settings_that_a_group_had(admin):
+def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_the_right(admin):
     team, _ = onboard(admin, "tenant5", "admin")
     grant(admin, "tenant5", "tenant5.", kind="group")
+    admin.must("POST", "topics", {"topic": "tenant5.read", "partitions": 1})
+    assert write(admin, "tenant5.read", "one").status == 200
     for group in ("configured", "tenant5.own"):
         for value in ("12345", None):
             admin.must("PATCH", f"groups/{group}", {"config": {"share.retry.backoff.ms": value}})
-    grant(admin, "tenant5", "configured", kind="group")
-    assert "12345" in admin.send("GET", "audit?object=group%20configured").text
-    assert "12345" not in team.send("GET", "audit?object=group%20configured").text
-    assert "12345" in team.send("GET", "audit?object=group%20tenant5.own").text
+    text_of(admin, "group", "reset-offsets", "emptied", "--topic", "tenant5.read", "--to-offset", "1", "--yes")
+    text_of(admin, "group", "delete-offsets", "emptied", "--topic", "tenant5.read", "--yes")
+    grant(admin, "tenant5", "configured", "emptied", "tenant5.own", kind="group")
+    admin.must("DELETE", "acls", {"filters": [{"name": "tenant5.", "resource_type": "group"}]})
+
+    def entries(caller, group):
+        return sum(it["action"].startswith("group.") for it in caller.must("GET", f"audit?object=group%20{group}")["entries"])
+
+    groups = ("configured", "emptied", "tenant5.own")
+    assert [entries(admin, group) for group in groups] == [2, 2, 2]
+    assert [entries(team, group) for group in groups] == [0, 0, 2]
 
 
 def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded():

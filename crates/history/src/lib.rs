@@ -40,7 +40,7 @@ pub use note::Note;
 pub use recorder::{Ids, Recorder};
 pub use timeline::timeline;
 pub use topology::TopologySnapshot;
-pub use values::{UNSET, Values, values_of, values_of_topic};
+pub use values::{Values, values_of, values_of_topic};
 
 /// The filter of a request for entries. The newest matching ones are returned.
 pub struct Wanted {

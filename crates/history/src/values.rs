@@ -9,9 +9,6 @@ use std::sync::Arc;
 use chronik_admin_types::v1::{ChangedValue, Object, quota_entity_text};
 use chronik_metadata::{MetadataImage, Topic, TopicDefaults, describe, describe_defaults};
 
-/// The text of a value that an existing object does not have.
-pub const UNSET: &str = "unset";
-
 /// The values that are set for an object, by name. An object that does not exist has none.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Values {
@@ -49,7 +46,7 @@ impl Values {
                 Some(format!("{} (default)", entry.value))
             };
             let unset = || {
-                (!self.set.is_empty() || matches!(self.defaults, Defaults::Unset)).then(|| UNSET.to_owned())
+                (!self.set.is_empty() || matches!(self.defaults, Defaults::Unset)).then(|| "unset".to_owned())
             };
             self.set.get(name).cloned().or_else(default).or_else(unset)
         }

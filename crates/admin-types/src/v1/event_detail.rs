@@ -24,6 +24,8 @@ pub enum EventDetail {
     Group(GroupEventKind),
     /// The node that is down had announced its stop.
     CleanStop,
+    /// The node's process or machine was paused. The event's kind is `other`.
+    Pause,
     /// The words for a change of the event's partitions. They name only nodes, and follow the object in the message.
     Partitions(String),
 }
@@ -93,6 +95,7 @@ impl EventDetail {
         let words: Vec<&str> = message.split(':').next()?.split(' ').collect();
         match (kind, &*words) {
             (EventKind::NodeDown, ["node", _, "has", "stopped"]) => Some(Self::CleanStop),
+            (EventKind::Other, ["node", _, "was", "paused", ..]) => Some(Self::Pause),
             (EventKind::Other, [FINDING_KIND, code, phase, rest @ ..]) => Some(Self::Finding(FindingEvent {
                 code: FindingCode::from(*code),
                 phase: phase.parse().ok()?,
@@ -156,7 +159,7 @@ impl Event {
         match self.detail.as_ref()? {
             EventDetail::Finding(_) => Some(FINDING_KIND),
             EventDetail::Group(kind) => Some(kind.name()),
-            EventDetail::CleanStop | EventDetail::Partitions(_) => None,
+            EventDetail::CleanStop | EventDetail::Pause | EventDetail::Partitions(_) => None,
         }
     }
 

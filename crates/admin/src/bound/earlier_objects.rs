@@ -1,17 +1,19 @@
-//! Finds the deleted topics and groups whose names have since passed to a bound caller.
+//! Finds the deleted topics, and the groups, whose names have passed to a bound caller.
+//!
+//! A group can end without an entry, for example when its offsets expire. A caller therefore sees only those entries of a group
+//! at whose time it already had the right.
 //!
 //! Must never: let the next owner of a name read the history of the earlier object.
 
 use std::collections::{BTreeSet, HashMap};
 
 use chronik_acl::Operation::{self, Describe, DescribeConfigs};
-use chronik_acl::{Authorizer, Binding, ResourceType};
+use chronik_acl::ResourceType::{self, Group, Topic};
+use chronik_acl::{Authorizer, Binding};
 use chronik_admin_types::ErrorCode::HistoryUnavailable;
-use chronik_admin_types::v1::{
-    ALTER_GROUP, CREATE_TOPIC, ChangedValue, DELETE_GROUP, DELETE_TOPIC, Object, UNDELETE_TOPIC,
-};
+use chronik_admin_types::v1::{ALTER_GROUP, CREATE_TOPIC, DELETE_TOPIC, Object, UNDELETE_TOPIC};
 use chronik_history::entry::is_made;
-use chronik_history::{Entry, ExactChange, Subject, UNSET, Wanted};
+use chronik_history::{Entry, ExactChange, Subject, Wanted};
 use chronik_metadata::MetadataImage;
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
 
@@ -34,21 +36,21 @@ pub(crate) async fn history_view(
 ) -> Result<Option<AclView>, ApiError> {
     let Some(view) = call.caller.view.clone() else { return Ok(None) };
     let mut search = Search::new(&view);
-    // The entry of a group's deletion may wait on a node that is down, so any entry may be the last one of its group.
-    let is_node_down =
-        call.context.metadata.image().brokers().keys().any(|id| !call.context.liveness.is_alive(*id));
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
     let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
     loop {
-        let fits = Box::new(move |entry: &Entry| {
-            changed_acl(entry).is_some() || last_of(entry, is_node_down).is_some() || created(entry).is_some()
+        let fits = Box::new(|entry: &Entry| {
+            changed_acl(entry).is_some()
+                || deleted(entry).is_some()
+                || created(entry).is_some()
+                || matches!(entry.object(), Object::Group(_))
         });
         let wanted = Wanted { since_ms, until_ms: next_until_ms, limit: usize::MAX, fits };
         let recalled = call.history.recall(wanted).await;
         if recalled.end.is_none() && call.history.has_topic() {
             return Err(unreadable());
         }
-        recalled.entries.iter().rev().for_each(|entry| search.step_back(entry, is_node_down));
+        recalled.entries.iter().rev().for_each(|entry| search.step_back(entry));
         let has_reached_period = next_until_ms.unwrap_or(i64::MAX) <= until_ms.unwrap_or(i64::MAX);
         match recalled.unread_until_ms.filter(|ms| next_until_ms.is_none_or(|last| *ms < last)) {
             Some(ms) if !has_reached_period => next_until_ms = Some(ms),
@@ -69,6 +71,8 @@ fn unreadable() -> ApiError {
 struct Search<'a> {
     view: &'a AclView,
     /// The rights that have existed without a break since the last entry.
+    unbroken_acls: Authorizer,
+    /// The rights at the time of the last entry.
     acls: Authorizer,
     /// When each name was given to a topic since the last entry.
     creations: HashMap<String, BTreeSet<i64>>,
@@ -79,59 +83,80 @@ impl<'a> Search<'a> {
     fn new(view: &'a AclView) -> Self {
         Self {
             view,
+            unbroken_acls: view.authorizer().clone(),
             acls: view.authorizer().clone(),
             creations: HashMap::new(),
             objects: EarlierObjects::new(),
         }
     }
 
-    fn step_back(&mut self, entry: &Entry, is_node_down: bool) {
-        if let Some(binding) = changed_acl(entry) {
-            self.acls.withdraw(binding);
+    fn step_back(&mut self, entry: &Entry) {
+        if let Some((binding, was_present)) = changed_acl(entry) {
+            self.unbroken_acls.withdraw(binding);
+            self.acls.set(binding, was_present);
         } else if let Some(topic) = created(entry) {
             self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
-        } else if let Some((kind, name)) = last_of(entry, is_node_down)
-            && self.has_passed(&self.acls, kind, name)
-        {
-            self.hide(kind, name, entry.at_ms());
+        } else if let Some(topic) = deleted(entry) {
+            if self.has_gained(&self.unbroken_acls, &READING, Topic, topic) {
+                self.hide_topic(topic, entry.at_ms());
+            }
+        } else if let Object::Group(group) = entry.object() {
+            let has_settings = matches!(entry, Entry::Change(it) if it.has_action(&[ALTER_GROUP.action()]));
+            let operations = if has_settings { &READING[..] } else { &[Describe] };
+            if self.has_gained(&self.acls, operations, Group, group) {
+                self.objects.entry(Group).or_default().entry(group.clone()).or_insert(entry.at_ms());
+            }
         }
     }
 
     /// Adds the topics that can be undeleted. The entry of a deletion may still wait on a node that is down.
     fn add_unrecorded(&mut self, image: &MetadataImage) {
         for deleted in image.deleted_topics().values() {
-            let (kind, name) = (ResourceType::Topic, &deleted.topic.name);
-            if READING.iter().any(|it| self.view.may(*it, kind, name))
-                && self.has_passed(&image.acls_since_deletion(deleted, self.view.authorizer()), kind, name)
+            let name = &deleted.topic.name;
+            if READING.iter().any(|it| self.view.may(*it, Topic, name))
+                && self.has_gained(
+                    &image.acls_since_deletion(deleted, self.view.authorizer()),
+                    &READING,
+                    Topic,
+                    name,
+                )
             {
-                self.hide(kind, name, deleted.at_ms);
+                self.hide_topic(name, deleted.at_ms);
             }
         }
     }
 
-    /// Whether the caller has a right on a name that it has not had since the object's deletion.
-    fn has_passed(&self, unbroken: &Authorizer, kind: ResourceType, name: &str) -> bool {
-        READING
+    /// Whether the caller may do an operation that the `earlier` ACLs do not allow.
+    fn has_gained(
+        &self,
+        earlier: &Authorizer,
+        operations: &[Operation],
+        kind: ResourceType,
+        name: &str,
+    ) -> bool {
+        operations
             .iter()
-            .any(|it| self.view.may(*it, kind, name) && !unbroken.may(&self.view.who(), *it, kind, name))
+            .any(|it| self.view.may(*it, kind, name) && !earlier.may(&self.view.who(), *it, kind, name))
     }
 
-    fn hide(&mut self, kind: ResourceType, name: &str, deleted_ms: i64) {
+    fn hide_topic(&mut self, name: &str, deleted_ms: i64) {
         let next_ms = self.creations.get(name).and_then(|all| all.range(deleted_ms..).next());
-        let delay_ms = if kind == ResourceType::Topic { MAX_DELAY_MS } else { 0 };
-        let last_ms = (deleted_ms + delay_ms).min(next_ms.map_or(i64::MAX, |ms| ms - 1)).max(deleted_ms);
-        let hidden_ms = self.objects.entry(kind).or_default().entry(name.to_owned()).or_insert(last_ms);
+        let last_ms = (deleted_ms + MAX_DELAY_MS).min(next_ms.map_or(i64::MAX, |ms| ms - 1)).max(deleted_ms);
+        let hidden_ms = self.objects.entry(Topic).or_default().entry(name.to_owned()).or_insert(last_ms);
         if *hidden_ms < deleted_ms {
             *hidden_ms = last_ms;
         }
     }
 }
 
-fn changed_acl(entry: &Entry) -> Option<&Binding> {
+/// The ACL entry that was created or deleted, and whether it existed before.
+fn changed_acl(entry: &Entry) -> Option<(&Binding, bool)> {
     let Entry::Change(change) = entry else { return None };
     let ExactChange::Metadata(revision) = change.exact.as_deref()? else { return None };
     match &revision.subject {
-        Subject::Acl { binding } if !revision.values.is_empty() && !change.dry_run => Some(binding),
+        Subject::Acl { binding } if !change.dry_run => {
+            Some((binding, revision.values.first()?.old.is_some()))
+        }
         _ => None,
     }
 }
@@ -142,27 +167,8 @@ fn created(entry: &Entry) -> Option<&str> {
     (is_made(change) && change.has_action(&[CREATE_TOPIC.action(), UNDELETE_TOPIC.action()])).then_some(name)
 }
 
-/// The object that may have ended with an entry.
-fn last_of(entry: &Entry, is_node_down: bool) -> Option<(ResourceType, &str)> {
-    match entry.object() {
-        Object::Group(name) if is_node_down || removes_settings(entry) => Some((ResourceType::Group, name)),
-        _ => deleted(entry),
-    }
-}
-
-/// A group that has only settings cannot be deleted. It ends with the last of them.
-fn removes_settings(entry: &Entry) -> bool {
-    let Entry::Change(change) = entry else { return false };
-    let is_removed = |value: &ChangedValue| value.new.as_deref().is_none_or(|it| it == UNSET);
-    is_made(change) && change.has_action(&[ALTER_GROUP.action()]) && change.values.iter().all(is_removed)
-}
-
-fn deleted(entry: &Entry) -> Option<(ResourceType, &str)> {
+fn deleted(entry: &Entry) -> Option<&str> {
     let Entry::Change(change) = entry else { return None };
-    match &change.object {
-        _ if !is_made(change) || !change.has_action(&[DELETE_TOPIC.action(), DELETE_GROUP.action()]) => None,
-        Object::Topic(name) => Some((ResourceType::Topic, name)),
-        Object::Group(name) => Some((ResourceType::Group, name)),
-        _ => None,
-    }
+    let Object::Topic(name) = &change.object else { return None };
+    (is_made(change) && change.has_action(&[DELETE_TOPIC.action()])).then_some(name)
 }

@@ -10,7 +10,6 @@ use chronik_admin_types::ErrorCode::UnknownGroup;
 use chronik_admin_types::v1::{
     ChangedValue, GroupInfo, GroupSummary, RedeliverLettersRequest, partition_named,
 };
-use chronik_history::UNSET;
 use chronik_node::base::caller::Caller;
 
 use super::{AclView, HIDDEN_NAME, denial};
@@ -21,6 +20,8 @@ use crate::call::Call;
 const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 /// The prefix of the values that name the author of a group's dead-letter settings.
 const DEAD_LETTER_OWNER: &str = "errors.deadletterqueue.owner.";
+/// How the history records a setting that has no value.
+const UNSET: &str = "unset";
 
 fn is_hidden_topic(view: &AclView, setting: &str, value: &str) -> bool {
     setting == DEAD_LETTER_TOPIC && !value.is_empty() && !view.sees_topic(value)

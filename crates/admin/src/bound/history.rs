@@ -56,6 +56,7 @@ fn event(view: &AclView, event: &Event) -> Option<Event> {
             EventDetail::Partitions(change) => of_partitions(view, event, change),
             EventDetail::Finding(finding) => of_finding(view, event, finding),
             EventDetail::Group(kind) => of_group(view, event, *kind),
+            EventDetail::Pause => Some(event.clone()),
             EventDetail::CleanStop => None,
         },
     }

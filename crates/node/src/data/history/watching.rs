@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::tasks::Task;
-use chronik_admin_types::v1::{Event, EventKind, Object, numbers};
+use chronik_admin_types::v1::{Event, EventDetail, EventKind, Object, numbers};
 use chronik_util::units::duration;
 use tokio::time::Instant;
 
@@ -88,7 +88,7 @@ impl History {
         let message = format!("node {node} was paused for {}", duration(pause.length.as_secs()));
         let event = self.recorder.event(Object::Node(node), message);
         let at_ms = event.at_ms - (pause.end.elapsed() + pause.length).as_millis() as i64;
-        self.recorder.record(Entry::Event(Event { at_ms, ..event }));
+        self.recorder.record(Entry::Event(Event { at_ms, detail: Some(EventDetail::Pause), ..event }));
         true
     }
 
