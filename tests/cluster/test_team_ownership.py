@@ -137,7 +137,7 @@ def test_the_next_owner_of_a_name_sees_no_history_of_the_earlier_topic(admin):
 
 def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_the_right(admin):
     team, _ = onboard(admin, "tenant5", "admin")
-    grant(admin, "tenant5", "tenant5.", kind="group")
+    grant(admin, "tenant5", "tenant5.", kind="group", operation="read")
     admin.must("POST", "topics", {"topic": "tenant5.read", "partitions": 1})
     assert write(admin, "tenant5.read", "one").status == 200
     for group in ("configured", "tenant5.own"):
@@ -154,6 +154,7 @@ def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_t
     groups = ("configured", "emptied", "tenant5.own")
     assert [entries(admin, group) for group in groups] == [2, 2, 2]
     assert [entries(team, group) for group in groups] == [0, 0, 2]
+    assert "12345" not in team.send("GET", "audit").text, "it had no right on the settings"
 
 
 def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded():

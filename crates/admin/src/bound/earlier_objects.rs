@@ -1,7 +1,7 @@
 //! Finds the deleted topics, and the groups, whose names have passed to a bound caller.
 //!
-//! A group can end without an entry, for example when its offsets expire. A caller therefore sees only those entries of a group
-//! at whose time it already had the right.
+//! A group can end without an entry, for example when its offsets expire. A caller therefore sees no entry of a group up to the
+//! last one at whose time it lacked the right.
 //!
 //! Must never: let the next owner of a name read the history of the earlier object.
 
@@ -11,7 +11,7 @@ use chronik_acl::Operation::{self, Describe, DescribeConfigs};
 use chronik_acl::ResourceType::{self, Group, Topic};
 use chronik_acl::{Authorizer, Binding};
 use chronik_admin_types::ErrorCode::HistoryUnavailable;
-use chronik_admin_types::v1::{ALTER_GROUP, CREATE_TOPIC, DELETE_TOPIC, Object, UNDELETE_TOPIC};
+use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_TOPIC, Object, UNDELETE_TOPIC};
 use chronik_history::entry::is_made;
 use chronik_history::{Entry, ExactChange, Subject, Wanted};
 use chronik_metadata::MetadataImage;
@@ -97,14 +97,15 @@ impl<'a> Search<'a> {
         } else if let Some(topic) = created(entry) {
             self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
         } else if let Some(topic) = deleted(entry) {
-            if self.has_gained(&self.unbroken_acls, &READING, Topic, topic) {
+            if READING.iter().any(|it| self.has_gained(&self.unbroken_acls, *it, Topic, topic)) {
                 self.hide_topic(topic, entry.at_ms());
             }
         } else if let Object::Group(group) = entry.object() {
-            let has_settings = matches!(entry, Entry::Change(it) if it.has_action(&[ALTER_GROUP.action()]));
-            let operations = if has_settings { &READING[..] } else { &[Describe] };
-            if self.has_gained(&self.acls, operations, Group, group) {
-                self.objects.entry(Group).or_default().entry(group.clone()).or_insert(entry.at_ms());
+            for operation in READING {
+                if self.has_gained(&self.acls, operation, Group, group) {
+                    let hidden = self.objects.entry((Group, operation)).or_default();
+                    hidden.entry(group.clone()).or_insert(entry.at_ms());
+                }
             }
         }
     }
@@ -113,38 +114,29 @@ impl<'a> Search<'a> {
     fn add_unrecorded(&mut self, image: &MetadataImage) {
         for deleted in image.deleted_topics().values() {
             let name = &deleted.topic.name;
-            if READING.iter().any(|it| self.view.may(*it, Topic, name))
-                && self.has_gained(
-                    &image.acls_since_deletion(deleted, self.view.authorizer()),
-                    &READING,
-                    Topic,
-                    name,
-                )
-            {
-                self.hide_topic(name, deleted.at_ms);
+            if READING.iter().any(|it| self.view.may(*it, Topic, name)) {
+                let unbroken_acls = image.acls_since_deletion(deleted, self.view.authorizer());
+                if READING.iter().any(|it| self.has_gained(&unbroken_acls, *it, Topic, name)) {
+                    self.hide_topic(name, deleted.at_ms);
+                }
             }
         }
     }
 
     /// Whether the caller may do an operation that the `earlier` ACLs do not allow.
-    fn has_gained(
-        &self,
-        earlier: &Authorizer,
-        operations: &[Operation],
-        kind: ResourceType,
-        name: &str,
-    ) -> bool {
-        operations
-            .iter()
-            .any(|it| self.view.may(*it, kind, name) && !earlier.may(&self.view.who(), *it, kind, name))
+    fn has_gained(&self, earlier: &Authorizer, operation: Operation, kind: ResourceType, name: &str) -> bool {
+        self.view.may(operation, kind, name) && !earlier.may(&self.view.who(), operation, kind, name)
     }
 
     fn hide_topic(&mut self, name: &str, deleted_ms: i64) {
         let next_ms = self.creations.get(name).and_then(|all| all.range(deleted_ms..).next());
         let last_ms = (deleted_ms + MAX_DELAY_MS).min(next_ms.map_or(i64::MAX, |ms| ms - 1)).max(deleted_ms);
-        let hidden_ms = self.objects.entry(Topic).or_default().entry(name.to_owned()).or_insert(last_ms);
-        if *hidden_ms < deleted_ms {
-            *hidden_ms = last_ms;
+        for operation in READING {
+            let hidden = self.objects.entry((Topic, operation)).or_default();
+            let hidden_ms = hidden.entry(name.to_owned()).or_insert(last_ms);
+            if *hidden_ms < deleted_ms {
+                *hidden_ms = last_ms;
+            }
         }
     }
 }

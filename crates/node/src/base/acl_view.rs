@@ -29,7 +29,8 @@ pub struct AclView {
 }
 
 /// The names that belonged to a topic or group which the caller could not see, each with the last time for which they stand for it.
-pub type EarlierObjects = BTreeMap<ResourceType, BTreeMap<String, i64>>;
+/// The operation is `DescribeConfigs` for the object's settings, and `Describe` for everything else.
+pub type EarlierObjects = BTreeMap<(ResourceType, Operation), BTreeMap<String, i64>>;
 
 /// Compares equal for views of the same principal, address and ACLs. It does not keep the ACLs in memory.
 #[derive(Clone)]
@@ -110,7 +111,8 @@ impl AclView {
 
     /// Whether the ACLs allow the operation.
     pub fn may(&self, operation: Operation, kind: ResourceType, name: &str) -> bool {
-        let deleted_ms = || self.earlier_objects.get(&kind)?.get(name).copied();
+        let reading = if operation == Operation::DescribeConfigs { operation } else { Operation::Describe };
+        let deleted_ms = || self.earlier_objects.get(&(kind, reading))?.get(name).copied();
         let is_earlier = self.at_ms.is_some_and(|at_ms| deleted_ms().is_some_and(|it| at_ms <= it));
         !is_earlier && self.authorizer.may(&self.who(), operation, kind, name)
     }
