@@ -46,7 +46,7 @@ def test_the_invariants_take_under_a_hundredth_of_a_produce_request():
     if not all(map(shutil.which, ["valgrind", "llvm-symbolizer"])):
         pytest.skip("needs valgrind and llvm-symbolizer")
     if b".debug_line" not in subprocess.check_output(["readelf", "--sections", server_binary()]):
-        pytest.skip("needs a server with line tables; docs/reference/performance.md has the command")
+        pytest.skip("needs a server with line tables; bench/internals.md has the command")
     with Cluster(3, ProfiledNode, threads=1) as cluster:
         topic = checker.create(cluster, "topic")
         with wire.Connection(cluster.leader(topic).address, timeout=60) as connection:
