@@ -45,25 +45,27 @@ def test_after_a_pause_of_most_nodes_the_events_name_them_and_not_the_node_that_
         began_ms = now_ms()
         for node in paused:
             node.pause()
-        # Long enough for the running node to close its connections.
-        time.sleep(15)
+        # The pause has a minimum length: a node records none below 5 s, and closes a silent connection after 4 s.
+        earliest_end = time.monotonic() + 8
+        until(lambda: time.monotonic() > earliest_end and "lost contact" in running.log_text(), "the pause has had its effects", 60)
+        resumed_ms = now_ms()
         for node in paused:
             node.resume()
 
         def events():
-            return paused[0].admin(f"/admin/v1/journal?since_ms={int(began_ms) - 1000}")["events"]
+            return paused[0].admin("/admin/v1/journal")["events"]
 
-        def pauses():
-            return {it["object"]: it["at_ms"] for it in events() if "was paused for" in it["message"]}
+        def paused_nodes():
+            """An event has the time at which its pause began."""
+            return {it["object"] for it in events() if "was paused for" in it["message"] and it["at_ms"] < resumed_ms}
 
-        until(lambda: {f"node {node.id}" for node in paused} <= set(pauses()), "both pauses are recorded", 60)
-        assert all(at_ms < began_ms + 5000 for at_ms in pauses().values())
+        until(lambda: {f"node {node.id}" for node in paused} <= paused_nodes(), "both pauses are recorded", 60)
         until(lambda: all(node.admin("/admin/v1/health")["verdict"] == "healthy" for node in paused), "all are in contact", 60)
         # A node compares the cluster's state 3 s after its pause. A later event shows that it has done so.
         running.stop()
         stop = f"node {running.id} has stopped"
         until(lambda: stop in [it["message"] for it in events()], "the stop is recorded", 60)
-        assert f"lost contact with node {running.id}" not in [it["message"] for it in events()]
+        assert f"lost contact with node {running.id}" not in [it["message"] for it in events() if it["at_ms"] >= began_ms]
 
 
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):

@@ -260,3 +260,13 @@ def test_versions_that_another_team_refers_to_are_kept_and_listed(admin, prune):
             ["schema lib.money v2"],
         )
     assert "because of a reference:\n  schema lib.money v2" in run(admin, "diff", "-f", "-", stdin=text)
+
+
+def test_a_group_that_passes_to_another_team_in_one_run_loses_its_settings_first(admin, prune):
+    files = "scope: {{resources: [passed.*]}}\n"
+    files += "acls: [{{principal: {team}, operations: all, resource_type: group, name: passed.g}}]\n"
+    earlier = files.format(team="earlier") + "groups: [{name: passed.g, config: {share.retry.backoff.ms: 12345}}]"
+    run(admin, "apply", "-f", "-", *prune, stdin=earlier)
+    run(admin, "apply", "-f", "-", *prune, stdin=files.format(team="later") + "groups: []")
+    assert "12345 → unset" in run(admin, "audit")
+    assert "12345" not in run(admin.bound("User:later", "admin"), "audit")

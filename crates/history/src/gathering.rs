@@ -217,6 +217,11 @@ impl Gatherer {
         events
     }
 
+    /// Called after a pause of this node: the earlier return of a node does not explain the changes that follow.
+    pub fn forget_returns(&mut self) {
+        self.passages.retain(|_, passage| !passage.is_up);
+    }
+
     /// The previous leader of the metadata group has already recorded the event `own`, under the id
     /// `recorded`. Later events name `recorded` as their cause.
     pub fn is_known_as(&mut self, own: &str, recorded: &str) {
@@ -317,6 +322,16 @@ mod tests {
             .collect();
         let expected = [("orders-2", false), ("orders-0", false), ("orders-1", true)];
         assert_eq!(reported, expected.map(|(object, is_explained)| (object.to_owned(), is_explained)));
+    }
+
+    #[test]
+    fn a_return_before_a_pause_explains_no_election_after_it() {
+        let (orders, mut gatherer) = (topic("orders"), gatherer());
+        gatherer.take_in(0, vec![passes(2, EventKind::NodeUp)]);
+        gatherer.forget_returns();
+        gatherer.take_in(60_000, vec![seen(EventKind::LeaderChanged, &orders, 0, &[1], &[2])]);
+        let causes: Vec<_> = gatherer.settled(61_000).into_iter().map(|event| event.cause).collect();
+        assert_eq!(causes, [None]);
     }
 
     #[test]

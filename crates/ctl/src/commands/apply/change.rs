@@ -69,6 +69,8 @@ pub(super) enum Phase {
     SetQuotas,
     /// Before the grants, because a group's first fetch fixes its start offsets.
     SetGroups,
+    /// Before the grants, so that the next owner of a name neither gets the earlier settings nor sees them in the history.
+    DeleteGroups,
     /// Before the entries that allow, so that no client briefly has more rights than the file gives it.
     CreateDenials,
     CreateGrants,
@@ -80,7 +82,6 @@ pub(super) enum Phase {
     DeleteUsers,
     DeleteDenials,
     DeleteQuotas,
-    DeleteGroups,
     DeleteSchemas,
     DeleteTopics,
 }

@@ -65,6 +65,7 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
                 (Instant::now(), history.topology((earlier == generation).then_some(&before)));
             if was_paused {
                 before.omit_outages_until(&after);
+                gatherer.forget_returns();
             }
             events = gatherer.take_in(now_ms(), differences(&before, &after, &mut lost));
             before = after;

@@ -66,6 +66,7 @@ fn a_subject_has_the_scope_of_its_topic() {
 fn pruning_stays_within_the_scope_in_every_section() {
     let deleted = changes(&[("scope", PAYMENTS), ("rest", NOTHING)], "");
     insta::assert_snapshot!(deleted.join("\n"), @"
+    group pay.jobs
     acl topic pay.in: allow User:ship read
     acl cluster kafka-cluster: allow User:pay idempotent_write
     acl transactional_id pay. (prefixed): allow User:pay all
@@ -74,7 +75,6 @@ fn pruning_stays_within_the_scope_in_every_section() {
     acl group pay.a: deny User:intern all
     quota user pay, client-id any
     quota client-id pay.app
-    group pay.jobs
     topic ledger
     topic pay.in
     ");
@@ -118,7 +118,7 @@ fn each_team_prunes_only_the_sections_that_it_has() {
     let with_platform = [&files[..], &[("platform/all", "scope: cluster\ngroups: []")]].concat();
     assert_eq!(
         changes(&with_platform, ""),
-        ["user ship", "group pay.jobs", "group ship.jobs", "topic pay.in"]
+        ["group pay.jobs", "group ship.jobs", "user ship", "topic pay.in"]
     );
 }
 
