@@ -5,6 +5,7 @@ Where a leader keeps a majority of its replicas, nobody else is elected.
 
 import math
 import re
+import time
 
 import checker
 import cluster as clusters
@@ -96,6 +97,25 @@ def test_health_reports_a_leader_whose_batches_wait_although_all_nodes_are_alive
         until(lambda: not overloaded() and overdue_batches(leader) == 0, "the finding ends, and the metric is 0")
         load.wait_for_more(100)
     checker.verify(load)
+
+
+@pytest.mark.slow
+def test_a_node_that_was_cut_off_records_no_outage_of_the_others(network):
+    def messages(node):
+        return {it["message"] for it in node.admin("/admin/v1/journal")["events"]}
+
+    with clusters.Cluster(3, node_class=network.node, settings=clusters.UNHURRIED) as cluster:
+        leader = cluster.metadata_leader()
+        alone, other = cluster.others(leader)
+        own_view = {f"lost contact with node {node.id}" for node in (leader, other)}
+        with network.cut(SHAPES["island"](alone, leader, other), False):
+            until(lambda: own_view <= messages(alone), "the node has lost the others", 60)
+            until(lambda: f"lost contact with node {alone.id}" in messages(leader), "the leader has lost the node", 60)
+        until(lambda: not own_view & messages(alone), "the node has a leader again", 60)
+        # A node that has run during an outage of the others records it 20 s after its end.
+        earliest_end = time.monotonic() + 30
+        until(lambda: own_view & messages(leader) or time.monotonic() > earliest_end, "the node has decided", 60)
+        assert not own_view & messages(leader)
 
 
 @pytest.mark.parametrize("reset", [False, pytest.param(True, marks=pytest.mark.slow)], ids=["silent", "reset"])

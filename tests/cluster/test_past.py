@@ -68,6 +68,28 @@ def test_after_a_pause_of_most_nodes_the_events_name_them_and_not_the_node_that_
         assert f"lost contact with node {running.id}" not in [it["message"] for it in events() if it["at_ms"] >= began_ms]
 
 
+def test_the_node_that_ran_records_an_outage_of_the_others(topic):
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        checker.create(cluster, topic)
+        running = cluster.others(cluster.metadata_leader())[0]
+        failed = cluster.others(running)
+        began_ms = now_ms()
+        for node in failed:
+            node.pause()
+
+        def messages(node):
+            return [it["message"] for it in node.admin("/admin/v1/journal")["events"] if it["at_ms"] >= began_ms]
+
+        losses = [f"lost contact with node {node.id}" for node in failed]
+        until(lambda: set(losses) <= set(messages(running)), "the running node has seen the outage", 60)
+        for node in failed:
+            node.resume()
+        returns = [f"node {node.id} is up" for node in failed]
+        until(lambda: set(losses + returns) <= set(messages(failed[0])), lambda: f"all is recorded: {messages(failed[0])}", 90)
+        recorded = messages(failed[0])
+        assert [recorded.count(message) for message in losses + returns] == [1] * 4, recorded
+
+
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):
     with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
         checker.create(cluster, topic)

@@ -178,7 +178,7 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         admin.must("DELETE", "topics/passed")
         grant(admin, "tenant", "passed")
         admin.must("PATCH", "groups/passed-group", {"config": {"share.retry.backoff.ms": None}})
-        grant(Caller(serving), "tenant", "passed-group", kind="group")
+        grant(admin, "tenant", "passed-group", kind="group")
         deleting.kill()
         holder.start()
         until(lambda: team.send("GET", "why/topic%20passed").status == 200, "the team reads the history", SECONDS)
@@ -187,6 +187,17 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         assert "created" not in team.send("GET", "journal?object=passed").text
         assert "12345" in Caller(serving).send("GET", "audit?object=group%20passed-group").text
         assert "12345" not in team.send("GET", "audit?object=group%20passed-group").text
+
+        def grants():
+            entries = Caller(serving).must("GET", "audit")["entries"]
+            return [it["principal"] for it in entries if it["action"] == "acl.create" and "passed-group" in it["object"]]
+
+        assert until(grants, "the metadata leader has recorded the grant", 60) == ["unknown"]
+        serving.stop()
+        serving.start()
+        cluster.wait_ready(serving)
+        until(lambda: team.send("GET", "audit").status == 200, "the team reads the history again", SECONDS)
+        assert "12345" not in str(team.must("GET", "audit?object=group%20passed-group"))
 
 
 @pytest.mark.slow

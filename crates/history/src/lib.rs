@@ -15,6 +15,7 @@ mod changes;
 mod consequences;
 pub mod deletions;
 pub mod destructive;
+pub mod duplicates;
 pub mod entry;
 pub mod exact;
 pub mod findings;

@@ -66,6 +66,13 @@ pub struct Revision {
 }
 
 impl Revision {
+    /// The creation of an ACL if it `exists` afterwards, and its deletion otherwise.
+    pub fn of_acl(binding: Binding, exists: bool) -> Self {
+        let value = |is_present: bool| is_present.then(|| PRESENT.to_owned());
+        let values = vec![ChangedValue { name: ACL.to_owned(), old: value(!exists), new: value(exists) }];
+        Self { subject: Subject::Acl { binding }, values }
+    }
+
     /// The earlier values by name.
     pub fn earlier(&self) -> BTreeMap<String, Option<String>> {
         self.values.iter().map(|value| (value.name.clone(), value.old.clone())).collect()

@@ -13,9 +13,10 @@ use chronik_acl::{Authorizer, Binding};
 use chronik_admin_types::ErrorCode::HistoryUnavailable;
 use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_TOPIC, Object, UNDELETE_TOPIC};
 use chronik_history::entry::is_made;
-use chronik_history::{Entry, ExactChange, Subject, Wanted};
+use chronik_history::{Entry, Wanted};
 use chronik_metadata::MetadataImage;
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
+use chronik_node::data::history::changed_acl;
 
 use crate::api_error::ApiError;
 use crate::call::Call;
@@ -35,7 +36,11 @@ pub(crate) async fn history_view(
     until_ms: Option<i64>,
 ) -> Result<Option<AclView>, ApiError> {
     let Some(view) = call.caller.view.clone() else { return Ok(None) };
-    let mut search = Search::new(&view);
+    let (mut search, image) = (Search::new(&view), call.context.metadata.image());
+    // A change without an entry may have been made just now.
+    for (binding, exists) in call.history.unrecorded_acl_changes(&image).await {
+        search.revert(&binding, exists);
+    }
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
     let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
     loop {
@@ -57,7 +62,7 @@ pub(crate) async fn history_view(
             _ => break,
         }
     }
-    search.add_unrecorded(&call.context.metadata.image());
+    search.add_unrecorded(&image);
     let objects = search.objects;
     Ok(Some(view.with_earlier_objects(objects)))
 }
@@ -90,10 +95,15 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// Goes back before the change after which an ACL `exists` or not.
+    fn revert(&mut self, binding: &Binding, exists: bool) {
+        self.unbroken_acls.withdraw(binding);
+        self.acls.set(binding, !exists);
+    }
+
     fn step_back(&mut self, entry: &Entry) {
-        if let Some((binding, was_present)) = changed_acl(entry) {
-            self.unbroken_acls.withdraw(binding);
-            self.acls.set(binding, was_present);
+        if let Some((binding, exists)) = changed_acl(entry) {
+            self.revert(binding, exists);
         } else if let Some(topic) = created(entry) {
             self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
         } else if let Some(topic) = deleted(entry) {
@@ -138,18 +148,6 @@ impl<'a> Search<'a> {
                 *hidden_ms = last_ms;
             }
         }
-    }
-}
-
-/// The ACL entry that was created or deleted, and whether it existed before.
-fn changed_acl(entry: &Entry) -> Option<(&Binding, bool)> {
-    let Entry::Change(change) = entry else { return None };
-    let ExactChange::Metadata(revision) = change.exact.as_deref()? else { return None };
-    match &revision.subject {
-        Subject::Acl { binding } if !change.dry_run => {
-            Some((binding, revision.values.first()?.old.is_some()))
-        }
-        _ => None,
     }
 }
 

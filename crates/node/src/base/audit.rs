@@ -19,10 +19,10 @@ use kafka_protocol::error::ResponseError;
 use parking_lot::Mutex;
 
 use chronik_history::exact::BySubject;
-use chronik_history::{Consequences, Note, Recorder, Subject};
+use chronik_history::{Consequences, ExactChange, Note, Recorder, Subject};
 use chronik_kafka::backend::{Failure, Identity};
 use chronik_kafka::{AuditCounter, AuditEvent, Counted};
-use chronik_metadata::{Command, MetadataImage};
+use chronik_metadata::{Command, MetadataImage, Revision};
 use chronik_sasl::UserChange;
 
 /// How often the counted requests are written to the audit log.
@@ -177,12 +177,18 @@ impl Audit {
         let changes = changes_of(image, command).into_iter();
         // A user can have a change for each mechanism.
         let distinct: BTreeSet<_> = changes.map(|(action, object)| (action.name, object)).collect();
-        let copy = |(action, object): (&str, String)| AuditEntry {
-            action: action.to_owned(),
-            object: object.into(),
-            ..entry.clone()
+        let mut revisions = acl_revisions(command);
+        let note = |(action, object): (&str, String)| {
+            let exact = revisions.remove(&object).map(ExactChange::Metadata);
+            let mut note = self.note_entry(AuditEntry {
+                action: action.to_owned(),
+                object: object.into(),
+                ..entry.clone()
+            });
+            note.set_exact(exact);
+            note
         };
-        distinct.into_iter().map(copy).map(|entry| self.note_entry(entry)).collect()
+        distinct.into_iter().map(note).collect()
     }
 
     /// Writes the requests that were counted since the last call to the audit log.
@@ -229,6 +235,16 @@ fn changes_of(image: &MetadataImage, command: &Command) -> Vec<(AuditAction, Str
         Command::AlterGroupConfig { group, .. } => [(ALTER_GROUP.action(), format!("group {group}"))].into(),
         _ => Vec::new(),
     }
+}
+
+/// The exact values of the ACLs that a command changes, by the object of their entries.
+fn acl_revisions(command: &Command) -> HashMap<String, Revision> {
+    let (bindings, exists) = match command {
+        Command::CreateAcls { bindings } => (bindings, true),
+        Command::DeleteAcls { bindings } => (bindings, false),
+        _ => return HashMap::new(),
+    };
+    bindings.iter().map(|acl| (acl.to_string(), Revision::of_acl(acl.clone(), exists))).collect()
 }
 
 fn entry(by: &Identity, action: &str, object: Object) -> AuditEntry {

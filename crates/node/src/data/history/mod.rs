@@ -6,6 +6,7 @@
 //!
 //! Must never: keep a change waiting until its entry is in the topic.
 
+mod acl_changes;
 mod reading;
 mod starting;
 mod watching;
@@ -31,6 +32,9 @@ use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, MetadataI
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::views::METADATA_NAME;
 
+use acl_changes::RecordedAcls;
+pub use acl_changes::{AclChanges, changed_acl};
+
 /// How long a quorum may take to commit a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause before a failed write, or the creation of the topic, is tried again.
@@ -53,6 +57,7 @@ pub struct History {
     pub recorder: Arc<Recorder>,
     /// Events that this node has seen and that may not have been recorded by any node: see [`watching`].
     seen: Mutex<Vec<Event>>,
+    recorded_acls: Mutex<RecordedAcls>,
     deletions: Mutex<Deletions>,
     /// The replicas on this node that are known to be corrupt.
     corrupt: Mutex<HashSet<GroupId>>,
@@ -63,6 +68,7 @@ impl History {
     /// Creates the service that writes the events which `recorder` collects.
     pub fn new(context: Arc<Context>, records: Arc<Records>, recorder: Arc<Recorder>) -> Self {
         Self {
+            recorded_acls: Mutex::new(RecordedAcls::of(&context.metadata.image())),
             context,
             records,
             recorder,
@@ -108,6 +114,7 @@ pub fn start_tasks(history: &Arc<History>) {
     tasks.spawn("cluster events", history, watching::watch_the_cluster);
     tasks.spawn("history", history, record);
     tasks.spawn("start events", history, starting::record_start);
+    tasks.spawn("ACL entries", history, acl_changes::record_missing_changes);
     tasks.spawn("repair events", history, record_automation);
     tasks.spawn("purge events", history, record_early_purges);
 }

@@ -1,0 +1,144 @@
+//! Finds the changes of ACLs that have no entry in the history. An entry is missing if the node that made the change fails
+//! before it can write it, or if the request times out and takes effect later.
+//!
+//! The history shows a team only what happened while it had the right, so it must know when each right began. Every node
+//! compares the ACLs with the history, and the metadata leader is the first to record what is missing.
+//!
+//! Must never: delay a change.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use chronik_acl::Binding;
+use chronik_admin_types::v1::AuditEntry;
+use chronik_cluster::now_ms;
+use chronik_history::{Entry, ExactChange, Subject, Wanted};
+use chronik_metadata::{AclEntries, AclVersion, Command, MetadataImage};
+
+use super::History;
+use crate::base::audit::Audit;
+use crate::base::tasks::Task;
+
+/// The pause before each search for the entries.
+const INTERVAL: Duration = Duration::from_secs(5);
+/// After so many searches in a row that find nothing, the metadata leader records the changes.
+const LEADER_SEARCHES: u32 = 2;
+/// The same for any other node. A leader that has started since the changes has not seen them.
+const FOLLOWER_SEARCHES: u32 = 12;
+/// The period that is searched first, in milliseconds.
+const RECENT_MS: i64 = 60_000;
+
+/// For each ACL that has changed, whether it exists now.
+pub type AclChanges = BTreeMap<Binding, bool>;
+
+/// A state of the ACLs up to which the history has all changes.
+#[derive(Clone)]
+pub(super) struct RecordedAcls {
+    entries: Arc<AclEntries>,
+    version: AclVersion,
+}
+
+impl RecordedAcls {
+    pub(super) fn of(image: &MetadataImage) -> Self {
+        Self { entries: image.acls().clone(), version: image.acl_version() }
+    }
+
+    fn changes_until(&self, image: &MetadataImage) -> AclChanges {
+        let all = || self.entries.iter().chain(image.acls().iter()).cloned().collect();
+        let change = |binding| {
+            let exists = image.acls().contains(&binding);
+            (exists != self.entries.contains(&binding)).then_some((binding, exists))
+        };
+        image.acls_changed_since(&self.version).unwrap_or_else(all).into_iter().filter_map(change).collect()
+    }
+}
+
+/// The ACL that an entry creates or deletes, and whether it exists afterwards.
+pub fn changed_acl(entry: &Entry) -> Option<(&Binding, bool)> {
+    let Entry::Change(change) = entry else { return None };
+    let ExactChange::Metadata(revision) = change.exact.as_deref()? else { return None };
+    match &revision.subject {
+        Subject::Acl { binding } if !change.dry_run => {
+            Some((binding, revision.values.first()?.old.is_none()))
+        }
+        _ => None,
+    }
+}
+
+pub(super) async fn record_missing_changes(history: Arc<History>, task: Task) {
+    let (metadata, mut changes) = (&history.context.metadata, history.context.metadata.changes());
+    loop {
+        task.succeed();
+        let image = metadata.image();
+        let recorded = history.recorded_acls.lock().clone();
+        if !Arc::ptr_eq(image.acls(), &recorded.entries) {
+            history.ensure_entries(recorded.changes_until(&image)).await;
+            *history.recorded_acls.lock() = RecordedAcls::of(&image);
+        } else if changes.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+impl History {
+    /// The changes of ACLs up to `image` that this node has seen, and for which it finds no entry.
+    pub async fn unrecorded_acl_changes(&self, image: &MetadataImage) -> AclChanges {
+        let recorded = self.recorded_acls.lock().clone();
+        self.without_entries(recorded.changes_until(image)).await
+    }
+
+    /// Waits until the changes have entries, and records those that get none.
+    async fn ensure_entries(&self, mut missing: AclChanges) {
+        let mut searches = 0;
+        while !missing.is_empty() {
+            tokio::time::sleep(INTERVAL).await;
+            if !self.is_history_led().await {
+                searches = 0;
+                continue;
+            }
+            let count = missing.len();
+            missing = self.without_entries(missing).await;
+            // The entry of a later change hides that of an earlier one.
+            let image = self.context.metadata.image();
+            missing.retain(|binding, exists| image.acls().contains(binding) == *exists);
+            searches = if missing.len() == count { searches + 1 } else { 0 };
+            let limit = if self.context.leads_metadata() { LEADER_SEARCHES } else { FOLLOWER_SEARCHES };
+            if searches >= limit && self.is_history_led().await {
+                return self.record_acl_changes(&image, missing);
+            }
+        }
+    }
+
+    /// The changes that the newest entry of their ACL does not describe.
+    async fn without_entries(&self, mut changes: AclChanges) -> AclChanges {
+        // A node that was down applies old changes.
+        for since_ms in [Some(now_ms() - RECENT_MS), None] {
+            if changes.is_empty() {
+                break;
+            }
+            let wanted = changes.clone();
+            let fits =
+                Box::new(move |it: &Entry| changed_acl(it).is_some_and(|it| wanted.contains_key(it.0)));
+            let found =
+                self.recall(Wanted { since_ms, until_ms: None, limit: usize::MAX, fits }).await.entries;
+            let newest: BTreeMap<&Binding, bool> = found.iter().filter_map(changed_acl).collect();
+            changes.retain(|binding, exists| newest.get(binding) != Some(exists));
+        }
+        changes
+    }
+
+    fn record_acl_changes(&self, image: &MetadataImage, changes: AclChanges) {
+        let reason = "recorded afterwards, because the change had no entry".to_owned();
+        let entry = AuditEntry { principal: "unknown".to_owned(), reason, ..AuditEntry::default() };
+        let audit = Audit::new(self.recorder.clone());
+        for (binding, exists) in changes {
+            let bindings = vec![binding];
+            let command =
+                if exists { Command::CreateAcls { bindings } } else { Command::DeleteAcls { bindings } };
+            for note in audit.note_each(&entry, image, &command) {
+                note.end("ok");
+            }
+        }
+    }
+}
