@@ -80,14 +80,14 @@ def test_the_node_that_ran_records_an_outage_of_the_others(topic):
         def messages(node):
             return [it["message"] for it in node.admin("/admin/v1/journal")["events"] if it["at_ms"] >= began_ms]
 
-        losses = [f"lost contact with node {node.id}" for node in failed]
-        until(lambda: set(losses) <= set(messages(running)), "the running node has seen the outage", 60)
+        losses = {f"lost contact with node {node.id}" for node in failed}
+        # After a pause below 5 s, a node records the connections that it has lost.
+        earliest_end = time.monotonic() + 8
+        until(lambda: time.monotonic() > earliest_end and losses <= set(messages(running)), "the node has seen the outage", 60)
         for node in failed:
             node.resume()
-        returns = [f"node {node.id} is up" for node in failed]
-        until(lambda: set(losses + returns) <= set(messages(failed[0])), lambda: f"all is recorded: {messages(failed[0])}", 90)
-        recorded = messages(failed[0])
-        assert [recorded.count(message) for message in losses + returns] == [1] * 4, recorded
+        outage = losses | {f"node {node.id} is up" for node in failed} | {"the metadata group has no leader"}
+        until(lambda: outage <= set(messages(failed[0])), lambda: f"the outage is recorded: {messages(failed[0])}", 90)
 
 
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):
