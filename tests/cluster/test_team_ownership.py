@@ -157,7 +157,8 @@ def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_t
     assert "12345" not in team.send("GET", "audit").text, "it had no right on the settings"
 
 
-def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded():
+@pytest.mark.parametrize("restarts", [False, True], ids=["running", "restarted"])
+def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded(restarts):
     with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
 
         def history():
@@ -179,8 +180,13 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         grant(admin, "tenant", "passed")
         admin.must("PATCH", "groups/passed-group", {"config": {"share.retry.backoff.ms": None}})
         grant(admin, "tenant", "passed-group", kind="group")
+        until(lambda: "passed-group" in Caller(serving).send("GET", "acls").text, "the other node has the grant", SECONDS)
         deleting.kill()
+        if restarts:
+            serving.kill()
+            serving.start()
         holder.start()
+        cluster.wait_ready(serving)
         until(lambda: team.send("GET", "why/topic%20passed").status == 200, "the team reads the history", SECONDS)
         recorded = Caller(serving).send("GET", "journal?object=passed").text
         assert "created" in recorded and "deleted" not in recorded
@@ -192,7 +198,7 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
             entries = Caller(serving).must("GET", "audit")["entries"]
             return [it["principal"] for it in entries if it["action"] == "acl.create" and "passed-group" in it["object"]]
 
-        assert until(grants, "the metadata leader has recorded the grant", 60) == ["unknown"]
+        assert until(grants, "another node has recorded the grant", 90) == ["unknown"]
         serving.stop()
         serving.start()
         cluster.wait_ready(serving)

@@ -14,8 +14,8 @@ use kafka_protocol::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use kafka_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, CreateTopicsRequest, DeleteAclsRequest, FindCoordinatorRequest,
-    InitProducerIdRequest, OffsetCommitRequest,
+    ConsumerGroupHeartbeatRequest, CreateAclsRequest, CreateTopicsRequest, DeleteAclsRequest,
+    FindCoordinatorRequest, InitProducerIdRequest, OffsetCommitRequest,
 };
 use kafka_protocol::protocol::{Decodable, HeaderVersion, Request, StrBytes};
 use serde_json::{Value, json};
@@ -31,6 +31,8 @@ const PARTITIONS: i32 = 200;
 const TOPICS: usize = 200;
 const GROUPS: usize = 2_000;
 const ACLS: usize = 100;
+/// By this time after a change of ACLs, the node has looked for its audit entries. That is no cost of a later request.
+const ACL_COMPARISON: Duration = Duration::from_secs(6);
 
 /// What one request has cost.
 pub struct Cost {
@@ -116,6 +118,7 @@ impl Subject {
             self.commit(&numbered("group", number), 1, "").await;
         }
         self.commit("group", PARTITIONS, "").await;
+        tokio::time::sleep(ACL_COMPARISON).await;
     }
 
     /// Allows or denies everything to the Kafka client.
@@ -126,6 +129,8 @@ impl Subject {
             [("cluster", "kafka-cluster"), ("topic", "*"), ("group", "*"), ("transactional_id", "*")];
         let acls = resources.map(|(kind, name)| acl("User:*", permission, kind, name));
         self.change("POST", "/admin/v1/acls", &json!({ "acls": acls })).await;
+        // The second change may be compared after the first.
+        tokio::time::sleep(2 * ACL_COMPARISON).await;
     }
 
     /// Commits offsets for the first partitions of `topic`.
@@ -215,6 +220,9 @@ impl Subject {
         let (mut cost, response) = self.cost(self.exchange(frame)).await;
         let mut header = &frame[4..];
         let (key, version) = (header.get_i16(), header.get_i16());
+        if [CreateAclsRequest::KEY, DeleteAclsRequest::KEY].contains(&key) && cost.entries > 0 {
+            tokio::time::sleep(ACL_COMPARISON).await;
+        }
         // kafka-protocol cannot decode version 0, which therefore has the stricter bound.
         if key == DeleteAclsRequest::KEY && version > 0 {
             let results = decode::<DeleteAclsRequest>(response, version).filter_results;
@@ -224,7 +232,11 @@ impl Subject {
     }
 
     pub async fn cost_of_http_request(&self, request: &str) -> Cost {
-        self.cost(async { self.http_exchange(request).await.into() }).await.0
+        let (cost, _) = self.cost(async { self.http_exchange(request).await.into() }).await;
+        if request.contains("acls") && cost.entries > 0 {
+            tokio::time::sleep(ACL_COMPARISON).await;
+        }
+        cost
     }
 
     async fn cost(&self, exchange: impl Future<Output = Bytes>) -> (Cost, Bytes) {

@@ -3,23 +3,32 @@
 //!
 //! The history shows a team only what happened while it had the right, so it must know when each right began. Every node
 //! compares the ACLs with the history, and the metadata leader is the first to record what is missing.
+//! A node saves the ACLs that it has compared in a file, so that it also finds the changes from before its start.
 //!
 //! Must never: delay a change.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use chronik_acl::Binding;
 use chronik_admin_types::v1::AuditEntry;
-use chronik_cluster::now_ms;
+use chronik_cluster::{checksummed, now_ms};
 use chronik_history::{Entry, ExactChange, Subject, Wanted};
 use chronik_metadata::{AclEntries, AclVersion, Command, MetadataImage};
+use chronik_util::blocking;
+use serde::{Deserialize, Serialize};
+use tracing::warn;
 
 use super::History;
 use crate::base::audit::Audit;
+use crate::base::context::Context;
 use crate::base::tasks::Task;
 
+/// The file in the data directory.
+pub(super) const FILE: &str = "recorded-acls.json";
 /// The pause before each search for the entries.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// After so many searches in a row that find nothing, the metadata leader records the changes.
@@ -36,21 +45,45 @@ pub type AclChanges = BTreeMap<Binding, bool>;
 #[derive(Clone)]
 pub(super) struct RecordedAcls {
     entries: Arc<AclEntries>,
-    version: AclVersion,
+    /// `None` until the first comparison of this process.
+    version: Option<AclVersion>,
+}
+
+/// The content of the file.
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    acls: Vec<Binding>,
 }
 
 impl RecordedAcls {
-    pub(super) fn of(image: &MetadataImage) -> Self {
-        Self { entries: image.acls().clone(), version: image.acl_version() }
+    /// Reads the file. Without one, the present ACLs count as recorded, because their entries may have expired.
+    pub(super) fn load(context: &Context, file: Option<&Path>) -> Self {
+        let read = |path: &Path| -> anyhow::Result<Option<Stored>> {
+            let json = context.groups.wal().disk().read_file(path)?;
+            json.map(|json| checksummed::decode(&json)).transpose()
+        };
+        let stored = file.and_then(|path| {
+            read(path).inspect_err(|error| warn!("cannot read {FILE}, so it is replaced: {error}")).ok()?
+        });
+        let entries = match stored {
+            Some(Stored { acls }) => Arc::new(acls.into_iter().collect()),
+            None => context.metadata.image().acls().clone(),
+        };
+        Self { entries, version: None }
+    }
+
+    fn is_of(&self, image: &MetadataImage) -> bool {
+        self.version.is_some() && Arc::ptr_eq(image.acls(), &self.entries)
     }
 
     fn changes_until(&self, image: &MetadataImage) -> AclChanges {
         let all = || self.entries.iter().chain(image.acls().iter()).cloned().collect();
+        let changed = self.version.as_ref().and_then(|version| image.acls_changed_since(version));
         let change = |binding| {
             let exists = image.acls().contains(&binding);
             (exists != self.entries.contains(&binding)).then_some((binding, exists))
         };
-        image.acls_changed_since(&self.version).unwrap_or_else(all).into_iter().filter_map(change).collect()
+        changed.unwrap_or_else(all).into_iter().filter_map(change).collect()
     }
 }
 
@@ -72,9 +105,13 @@ pub(super) async fn record_missing_changes(history: Arc<History>, task: Task) {
         task.succeed();
         let image = metadata.image();
         let recorded = history.recorded_acls.lock().clone();
-        if !Arc::ptr_eq(image.acls(), &recorded.entries) {
+        if !recorded.is_of(&image) {
             history.ensure_entries(recorded.changes_until(&image)).await;
-            *history.recorded_acls.lock() = RecordedAcls::of(&image);
+            let (entries, version) = (image.acls().clone(), Some(image.acl_version()));
+            *history.recorded_acls.lock() = RecordedAcls { entries: entries.clone(), version };
+            if let Err(error) = history.save_acls(entries).await {
+                warn!("cannot write {FILE}: {error}");
+            }
         } else if changes.changed().await.is_err() {
             return;
         }
@@ -86,6 +123,19 @@ impl History {
     pub async fn unrecorded_acl_changes(&self, image: &MetadataImage) -> AclChanges {
         let recorded = self.recorded_acls.lock().clone();
         self.without_entries(recorded.changes_until(image)).await
+    }
+
+    /// Does nothing unless ACLs are enforced.
+    async fn save_acls(&self, entries: Arc<AclEntries>) -> io::Result<()> {
+        let Some(path) = self.acl_file.clone().filter(|_| self.context.live_config.get().acl.enabled) else {
+            return Ok(());
+        };
+        let disk = self.context.groups.wal().disk().clone();
+        let save = move || {
+            let stored = Stored { acls: entries.iter().cloned().collect() };
+            disk.replace_file(&path, &checksummed::encode(&stored)?)
+        };
+        blocking::run(save).await.unwrap_or(Ok(()))
     }
 
     /// Waits until the changes have entries, and records those that get none.

@@ -12,6 +12,7 @@ mod starting;
 mod watching;
 
 use std::collections::{BTreeMap, HashSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -58,6 +59,8 @@ pub struct History {
     /// Events that this node has seen and that may not have been recorded by any node: see [`watching`].
     seen: Mutex<Vec<Event>>,
     recorded_acls: Mutex<RecordedAcls>,
+    /// The file that has them over a restart.
+    acl_file: Option<PathBuf>,
     deletions: Mutex<Deletions>,
     /// The replicas on this node that are known to be corrupt.
     corrupt: Mutex<HashSet<GroupId>>,
@@ -65,10 +68,17 @@ pub struct History {
 }
 
 impl History {
-    /// Creates the service that writes the events which `recorder` collects.
-    pub fn new(context: Arc<Context>, records: Arc<Records>, recorder: Arc<Recorder>) -> Self {
+    /// Creates the service that writes the events which `recorder` collects. Without a directory, it saves no state.
+    pub fn new(
+        context: Arc<Context>,
+        records: Arc<Records>,
+        recorder: Arc<Recorder>,
+        data_dir: Option<&Path>,
+    ) -> Self {
+        let acl_file = data_dir.map(|dir| dir.join(acl_changes::FILE));
         Self {
-            recorded_acls: Mutex::new(RecordedAcls::of(&context.metadata.image())),
+            recorded_acls: Mutex::new(RecordedAcls::load(&context, acl_file.as_deref())),
+            acl_file,
             context,
             records,
             recorder,
