@@ -141,14 +141,13 @@ def test_a_recovery_stops_at_an_unreadable_archive_and_names_its_corrupt_records
         create(cluster, topic, [3, 2, 1])
         queues.produce({"bootstrap.servers": one.address}, topic, ["kept"])
         checker.wait_for_equal_bounds(cluster, topic, 0)
-
-        def objects(text=b"only in the archive"):
-            with store.lock:
-                return {name: entry for name, entry in store.objects.items() if text in entry[0]}
-
-        until(lambda: objects(b"kept"), "the cluster has begun to archive", 60)
         one.kill()
         queues.produce({"bootstrap.servers": two.address}, topic, ["only in the archive"])
+
+        def objects():
+            with store.lock:
+                return {name: entry for name, entry in store.objects.items() if b"only in the archive" in entry[0]}
+
         until(objects, "the record is archived", 60)
         lose(cluster, two, three)
         for name, (content, *rest) in objects().items():

@@ -9,6 +9,7 @@ import builds
 import checker
 import cluster as clusters
 import pytest
+import s3
 import test_snapshots
 import wire
 from linking import ctl, findings, producer_of, send, values
@@ -246,6 +247,31 @@ def test_nodes_move_one_at_a_time_without_the_operator_and_all_at_once_with_one_
         assert ctl(cluster, "backup", "resume", "--moved", "--yes")["timeline"] == cluster.status()["cluster_id"]
         wait_for_claims(cluster.nodes)
         until(lambda: "archive_paused" not in findings(cluster), "health reports no pause", SECONDS)
+
+
+def test_the_others_archive_after_the_only_node_that_has_archived_fails():
+    has_failed = False
+
+    class WithoutClaims(s3.Handler):
+        def list(self, query):
+            return super().list(query) if has_failed or "/claims" not in query.get("prefix", "") else self.refuse(403, "Refused")
+
+    with s3.Store() as first, s3.Store(WithoutClaims) as second:
+        second.objects, second.lock = first.objects, first.lock
+
+        def writers():
+            with first.lock:
+                return {int(name.rsplit("/")[-1].split("-")[1]) for name in first.objects if "/claims/" in name}
+
+        cluster = clusters.Cluster(3, settings=second.settings)
+        one = cluster.nodes[0]
+        one.settings = clusters.merged(one.settings, first.settings)
+        one.write_config(cluster.nodes)
+        with cluster:
+            until(lambda: writers() == {1}, "node 1 archives", SECONDS)
+            one.kill()
+            has_failed = True
+            until(lambda: writers() == {1, 2, 3}, "the other nodes archive", 30)
 
 
 @pytest.mark.parametrize("node_class", [clusters.Node, pytest.param(NodeWithoutFences, marks=pytest.mark.slow)])

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
-use super::location::{Location, RELOCATED};
+use super::location::Location;
 use crate::Archive;
 use crate::live_log::LeaderLog;
 use chronik_archive::compare::Comparison;
@@ -148,7 +148,7 @@ impl Archive {
             return Ok(());
         }
         if !self.check_location().await? {
-            return Err(StoreError::Paused(RELOCATED.to_owned()));
+            return Err(StoreError::Paused(self.unconfirmed_cause().to_owned()));
         }
         if self.context.metadata.image().timelines().last_claim() == 0 {
             let search = Search::begin(store.clone(), timeline, &HashSet::new(), None).await?;

@@ -31,8 +31,12 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Stands in a recorded location for the hash that only a container has.
 const NO_VOLUME: &str = "-";
 /// The cause and the remedy of a pause.
-pub(super) const RELOCATED: &str = "this cluster runs on other hosts or directories than the one that has written the \
+const RELOCATED: &str = "this cluster runs on other hosts or directories than the one that has written the \
     archive; if it has replaced that one, run chronikctl backup resume --moved; if it is a copy, run chronikctl backup \
+    resume --clone";
+/// The same for a node that has made no claim.
+const UNKNOWN: &str = "this node has not archived yet, and reaches no node that runs where it has archived; start such \
+    a node; if the cluster has moved, run chronikctl backup resume --moved; if it is a copy, run chronikctl backup \
     resume --clone";
 
 /// Where this process runs.
@@ -95,6 +99,20 @@ impl Archive {
     /// Whether this node's location is confirmed; `None` if it has not been checked yet.
     pub(crate) fn is_location_confirmed(&self) -> Option<bool> {
         *self.writer.location.is_confirmed.lock()
+    }
+
+    /// Why the location is not confirmed, with the remedy.
+    pub(super) fn unconfirmed_cause(&self) -> &'static str {
+        let image = self.context.metadata.image();
+        if image.timelines().location(self.context.id()).is_some() { RELOCATED } else { UNKNOWN }
+    }
+
+    /// Confirms the location at the node's start, if there is evidence. This needs no store, and the only node that has
+    /// made a claim may have failed by the time that this one makes its first.
+    pub(super) async fn confirm_location_early(&self) {
+        if self.is_at_last_location().await.unwrap_or(false) || self.has_confirmed_peer().await {
+            self.writer.location.confirm();
+        }
     }
 
     /// Looks for evidence that this cluster is the one that has written the archive, and returns whether there is any.

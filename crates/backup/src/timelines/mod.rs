@@ -44,6 +44,7 @@ const PER_PROPOSAL: usize = 64;
 pub(super) const TIMELINES: &str = "timelines";
 
 pub(super) async fn run(archive: Arc<Archive>, task: Task) {
+    archive.confirm_location_early().await;
     let mut checked = Instant::now();
     loop {
         let recorded = archive.record_fences().await;
@@ -68,7 +69,7 @@ impl Archive {
         let is_relocated = self.is_location_confirmed() == Some(false);
         self.check_not_paused()
             .err()
-            .or_else(|| is_relocated.then(|| StoreError::Paused(location::RELOCATED.to_owned())))
+            .or_else(|| is_relocated.then(|| StoreError::Paused(self.unconfirmed_cause().to_owned())))
     }
 
     /// Fails with the cause and the remedy if the cluster must leave its timeline.
@@ -87,7 +88,7 @@ impl Archive {
                 "to archive to a new timeline, run chronikctl backup resume --clone, or --moved if this cluster has \
                  replaced the original"
             }
-            _ if self.is_location_confirmed() == Some(false) => location::RELOCATED,
+            _ if self.is_location_confirmed() == Some(false) => self.unconfirmed_cause(),
             Fork::Rollback | Fork::Divergence => "a new timeline begins automatically",
         };
         Err(StoreError::Paused(format!("{cause}; {remedy}")))
