@@ -132,6 +132,23 @@ def test_an_acl_that_the_source_revokes_before_the_promotion_ends_here(topic):
             assert "promoted topics" in link.wait_not_copied("ACL") and users() == {"moved", "own"}
 
 
+def test_the_copy_of_an_acl_can_be_undone(topic):
+    def copies():
+        return [it["id"] for it in linking.ctl(here, "audit")["entries"] if it["action"] == "acl.create"]
+
+    settings = clusters.UNHURRIED | linking.WITH_ACLS
+    with clusters.Cluster(1, settings=settings) as there, clusters.Cluster(1, settings=settings) as here:
+        checker.create(there, topic, 1, 1)
+        linking.ctl(there, "acl", "create", "--principal", "User:reader", "--operation", "read", "--topic", topic, "--yes")
+        with Link(here, there, topic) as link:
+            (copy,) = until(copies, "the ACL is copied", SECONDS)
+            wait_ready(link)
+            assert link.promote()["promoted"]
+        assert len(linking.ctl(here, "acl", "list")["acls"]) == 1
+        linking.ctl(here, "undo", copy, "--yes")
+        assert linking.ctl(here, "acl", "list")["acls"] == []
+
+
 def test_a_first_offset_in_an_open_transaction_blocks_the_promotion_and_top_shows_that(cluster, source, topic):
     source.create([topic])
     send(producer_of(source), topic, range(10))

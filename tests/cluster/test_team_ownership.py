@@ -157,8 +157,8 @@ def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_t
     assert "12345" not in team.send("GET", "audit").text, "it had no right on the settings"
 
 
-@pytest.mark.parametrize("restarts", [False, True], ids=["running", "restarted"])
-def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded(restarts):
+@pytest.mark.parametrize("state", ["running", "restarted", pytest.param("without its file", marks=pytest.mark.slow)])
+def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded(state):
     with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
 
         def history():
@@ -182,8 +182,10 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         grant(admin, "tenant", "passed-group", kind="group")
         until(lambda: "passed-group" in Caller(serving).send("GET", "acls").text, "the other node has the grant", SECONDS)
         deleting.kill()
-        if restarts:
+        if state != "running":
             serving.kill()
+            if state == "without its file":
+                (serving.data / "recorded-acls.json").unlink()
             serving.start()
         holder.start()
         cluster.wait_ready(serving)

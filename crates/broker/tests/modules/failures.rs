@@ -61,7 +61,6 @@ const EMPTY_RESULTS: &[Exception] = &[
 ];
 
 const SLEEPS: &[Exception] = &[
-    ("node/data/history/acl_changes", "the node that made a change gets a fixed time for its entry"),
     ("admin/records/access_log", "the period in which requests are merged"),
     ("broker/startup/readiness", "measures the sleep, to detect a paused process"),
     ("broker/startup/storage", "the simulator chooses the pauses of the WAL"),

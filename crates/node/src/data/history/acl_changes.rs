@@ -5,6 +5,9 @@
 //! compares the ACLs with the history, and the metadata leader is the first to record what is missing.
 //! A node saves the ACLs that it has compared in a file, so that it also finds the changes from before its start.
 //!
+//! A node without that file cannot tell a missing entry from an expired one. It treats every ACL without an entry as new,
+//! until the other nodes have had the time to record what is missing.
+//!
 //! Must never: delay a change.
 
 use std::collections::BTreeMap;
@@ -19,6 +22,7 @@ use chronik_cluster::{checksummed, now_ms};
 use chronik_history::{Entry, ExactChange, Subject, Wanted};
 use chronik_metadata::{AclEntries, AclVersion, Command, MetadataImage};
 use chronik_util::blocking;
+use chronik_util::retry::Backoff;
 use serde::{Deserialize, Serialize};
 use tracing::warn;
 
@@ -35,6 +39,8 @@ const INTERVAL: Duration = Duration::from_secs(5);
 const LEADER_SEARCHES: u32 = 2;
 /// The same for any other node. A leader that has started since the changes has not seen them.
 const FOLLOWER_SEARCHES: u32 = 12;
+/// After so many, a node without the file concludes that the entries have expired.
+const SEARCHES_WITHOUT_FILE: u32 = FOLLOWER_SEARCHES + 3;
 /// The period that is searched first, in milliseconds.
 const RECENT_MS: i64 = 60_000;
 
@@ -47,6 +53,8 @@ pub(super) struct RecordedAcls {
     entries: Arc<AclEntries>,
     /// `None` until the first comparison of this process.
     version: Option<AclVersion>,
+    /// The ACLs at the start, while it is unknown which of them are recorded.
+    unverified: Option<Arc<AclEntries>>,
 }
 
 /// The content of the file.
@@ -56,7 +64,7 @@ struct Stored {
 }
 
 impl RecordedAcls {
-    /// Reads the file. Without one, the present ACLs count as recorded, because their entries may have expired.
+    /// Reads the file.
     pub(super) fn load(context: &Context, file: Option<&Path>) -> Self {
         let read = |path: &Path| -> anyhow::Result<Option<Stored>> {
             let json = context.groups.wal().disk().read_file(path)?;
@@ -65,11 +73,9 @@ impl RecordedAcls {
         let stored = file.and_then(|path| {
             read(path).inspect_err(|error| warn!("cannot read {FILE}, so it is replaced: {error}")).ok()?
         });
-        let entries = match stored {
-            Some(Stored { acls }) => Arc::new(acls.into_iter().collect()),
-            None => context.metadata.image().acls().clone(),
-        };
-        Self { entries, version: None }
+        let unverified = stored.is_none().then(|| context.metadata.image().acls().clone());
+        let entries = Arc::new(stored.into_iter().flat_map(|it| it.acls).collect());
+        Self { entries, version: None, unverified }
     }
 
     fn is_of(&self, image: &MetadataImage) -> bool {
@@ -101,14 +107,18 @@ pub fn changed_acl(entry: &Entry) -> Option<(&Binding, bool)> {
 
 pub(super) async fn record_missing_changes(history: Arc<History>, task: Task) {
     let (metadata, mut changes) = (&history.context.metadata, history.context.metadata.changes());
+    task.succeed();
+    history.verify_initial_acls().await;
     loop {
         task.succeed();
         let image = metadata.image();
         let recorded = history.recorded_acls.lock().clone();
         if !recorded.is_of(&image) {
-            history.ensure_entries(recorded.changes_until(&image)).await;
+            let limit = || if history.context.leads_metadata() { LEADER_SEARCHES } else { FOLLOWER_SEARCHES };
+            history.record_acl_changes(history.wait_for_entries(recorded.changes_until(&image), limit).await);
             let (entries, version) = (image.acls().clone(), Some(image.acl_version()));
-            *history.recorded_acls.lock() = RecordedAcls { entries: entries.clone(), version };
+            *history.recorded_acls.lock() =
+                RecordedAcls { entries: entries.clone(), version, unverified: None };
             if let Err(error) = history.save_acls(entries).await {
                 warn!("cannot write {FILE}: {error}");
             }
@@ -125,11 +135,16 @@ impl History {
         self.without_entries(recorded.changes_until(image)).await
     }
 
-    /// Does nothing unless ACLs are enforced.
+    /// On a node without the file, waits until the ACLs of the start can count as recorded.
+    async fn verify_initial_acls(&self) {
+        let Some(entries) = self.recorded_acls.lock().unverified.clone() else { return };
+        let created = entries.iter().map(|binding| (binding.clone(), true)).collect();
+        self.wait_for_entries(created, || SEARCHES_WITHOUT_FILE).await;
+        *self.recorded_acls.lock() = RecordedAcls { entries, version: None, unverified: None };
+    }
+
     async fn save_acls(&self, entries: Arc<AclEntries>) -> io::Result<()> {
-        let Some(path) = self.acl_file.clone().filter(|_| self.context.live_config.get().acl.enabled) else {
-            return Ok(());
-        };
+        let Some(path) = self.acl_file.clone() else { return Ok(()) };
         let disk = self.context.groups.wal().disk().clone();
         let save = move || {
             let stored = Stored { acls: entries.iter().cloned().collect() };
@@ -138,11 +153,11 @@ impl History {
         blocking::run(save).await.unwrap_or(Ok(()))
     }
 
-    /// Waits until the changes have entries, and records those that get none.
-    async fn ensure_entries(&self, mut missing: AclChanges) {
-        let mut searches = 0;
+    /// Waits until the changes have entries, or `limit` searches in a row have found none. Returns those that have none.
+    async fn wait_for_entries(&self, mut missing: AclChanges, limit: impl Fn() -> u32) -> AclChanges {
+        let (mut searches, mut backoff) = (0, Backoff::fixed(INTERVAL));
         while !missing.is_empty() {
-            tokio::time::sleep(INTERVAL).await;
+            backoff.pause().await;
             if !self.is_history_led().await {
                 searches = 0;
                 continue;
@@ -153,11 +168,11 @@ impl History {
             let image = self.context.metadata.image();
             missing.retain(|binding, exists| image.acls().contains(binding) == *exists);
             searches = if missing.len() == count { searches + 1 } else { 0 };
-            let limit = if self.context.leads_metadata() { LEADER_SEARCHES } else { FOLLOWER_SEARCHES };
-            if searches >= limit && self.is_history_led().await {
-                return self.record_acl_changes(&image, missing);
+            if searches >= limit() && self.is_history_led().await {
+                break;
             }
         }
+        missing
     }
 
     /// The changes that the newest entry of their ACL does not describe.
@@ -178,7 +193,8 @@ impl History {
         changes
     }
 
-    fn record_acl_changes(&self, image: &MetadataImage, changes: AclChanges) {
+    fn record_acl_changes(&self, changes: AclChanges) {
+        let image = self.context.metadata.image();
         let reason = "recorded afterwards, because the change had no entry".to_owned();
         let entry = AuditEntry { principal: "unknown".to_owned(), reason, ..AuditEntry::default() };
         let audit = Audit::new(self.recorder.clone());
@@ -186,7 +202,7 @@ impl History {
             let bindings = vec![binding];
             let command =
                 if exists { Command::CreateAcls { bindings } } else { Command::DeleteAcls { bindings } };
-            for note in audit.note_each(&entry, image, &command) {
+            for note in audit.note_each(&entry, &image, &command) {
                 note.end("ok");
             }
         }
