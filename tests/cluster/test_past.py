@@ -68,6 +68,10 @@ def test_after_a_pause_of_most_nodes_the_events_name_them_and_not_the_node_that_
         assert f"lost contact with node {running.id}" not in [it["message"] for it in events() if it["at_ms"] >= began_ms]
 
 
+def messages_since(node, began_ms):
+    return [it["message"] for it in node.admin("/admin/v1/journal")["events"] if it["at_ms"] >= began_ms]
+
+
 def test_the_node_that_ran_records_an_outage_of_the_others(topic):
     with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
         checker.create(cluster, topic)
@@ -76,18 +80,47 @@ def test_the_node_that_ran_records_an_outage_of_the_others(topic):
         began_ms = now_ms()
         for node in failed:
             node.pause()
-
-        def messages(node):
-            return [it["message"] for it in node.admin("/admin/v1/journal")["events"] if it["at_ms"] >= began_ms]
-
         losses = {f"lost contact with node {node.id}" for node in failed}
-        # After a pause below 5 s, a node records the connections that it has lost.
-        earliest_end = time.monotonic() + 8
-        until(lambda: time.monotonic() > earliest_end and losses <= set(messages(running)), "the node has seen the outage", 60)
+        until(lambda: losses <= set(messages_since(running, began_ms)), "the node has seen the outage", 60)
         for node in failed:
             node.resume()
+
+        def recorded():
+            return messages_since(failed[0], began_ms)
+
         outage = losses | {f"node {node.id} is up" for node in failed} | {"the metadata group has no leader"}
-        until(lambda: outage <= set(messages(failed[0])), lambda: f"the outage is recorded: {messages(failed[0])}", 90)
+        until(lambda: outage <= set(recorded()), lambda: f"the outage is recorded: {recorded()}", 90)
+        assert f"lost contact with node {running.id}" not in recorded()
+        # A connection can break once more when the node continues.
+        for node in failed:
+            loss, back = f"lost contact with node {node.id}", f"node {node.id} is up"
+            passages = [it for it in recorded() if it in (loss, back)]
+            assert passages == [loss, back] * (len(passages) // 2), recorded()
+
+
+@pytest.mark.slow
+def test_the_node_that_ran_records_an_outage_although_the_leader_has_restarted_at_once():
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        failed = list(cluster.nodes)
+        witness = cluster.add_node()
+        leader = cluster.metadata_leader()
+        paused = [node for node in failed if node is not leader]
+        began_ms = now_ms()
+        for node in paused:
+            node.pause()
+        leader.kill()
+        leader.start()
+        losses = {f"lost contact with node {node.id}" for node in failed}
+        until(lambda: losses <= set(messages_since(witness, began_ms)), "the node has seen the outage", 60)
+        for node in paused:
+            node.resume()
+        cluster.wait_ready(leader)
+
+        def recorded():
+            return messages_since(leader, began_ms)
+
+        until(lambda: losses <= set(recorded()), lambda: f"the outage is recorded: {recorded()}", 90)
+        assert recorded().count(f"lost contact with node {leader.id}") == 1, recorded()
 
 
 def test_who_comes_after_a_node_was_killed_is_told_since_when_it_is_missed(topic):

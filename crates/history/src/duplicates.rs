@@ -1,34 +1,74 @@
-//! Finds the events that one node has seen and another has recorded.
+//! Compares the events that one node has seen with those that other nodes have recorded.
 
 use std::collections::HashMap;
+use std::ops::RangeInclusive;
 
-use chronik_admin_types::v1::{Event, EventKind, numbers};
+use chronik_admin_types::v1::{Event, EventKind, Object, numbers};
 
-/// The most milliseconds between the times at which two nodes see the same event.
-pub const TOGETHER_MS: i64 = 15_000;
+/// The usual bound, in milliseconds, for the difference between the times at which two nodes see the same event.
+pub const USUAL_GAP_MS: i64 = 2_000;
+/// The largest such difference.
+pub const MAX_GAP_MS: i64 = 15_000;
 
-/// Maps the id of each `seen` event that is `recorded` to the id of its record. Both lists are in the order of time.
+/// Maps the id of each `seen` event that is `recorded` to the id of its record. `seen` is complete from `seen_since_ms` on,
+/// so an older record is of another event, unless it is close.
 ///
-/// The events of one subject are matched in order, so the record of a node's outage does not stand for its next one too.
-pub fn recorded_ids(seen: &[Event], recorded: &[Event]) -> HashMap<String, String> {
-    let mut matches: Vec<(&Event, usize)> = Vec::new();
-    for event in seen {
-        let previous = matches.iter().rev().find(|(earlier, _)| has_same_subject(earlier, event));
-        let mut candidates = previous.map_or(0, |(_, position)| position + 1)..recorded.len();
-        if let Some(position) = candidates.find(|position| is_same(&recorded[*position], event)) {
-            matches.push((event, position));
+/// The events of one subject are matched in the order of time, so the record of a node's outage does not stand for its next
+/// one too. Close pairs are matched first, so an event that only one node has seen does not take the record of a later one.
+pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> HashMap<String, String> {
+    let (seen, recorded) = (by_time(seen), by_time(recorded));
+    // For each seen event, the position of its record.
+    let mut positions: Vec<Option<usize>> = vec![None; seen.len()];
+    for (gap_ms, since_ms) in [(USUAL_GAP_MS, i64::MIN), (MAX_GAP_MS, seen_since_ms)] {
+        for (index, event) in seen.iter().enumerate() {
+            if positions[index].is_some() {
+                continue;
+            }
+            let related = |other: usize| positions[other].filter(|_| has_same_subject(seen[other], event));
+            let first = (0..index).rev().find_map(related).map_or(0, |position| position + 1);
+            let end = (index + 1..seen.len()).find_map(related).unwrap_or(recorded.len());
+            let fits = |record: &Event| record.at_ms >= since_ms && is_same(record, event, gap_ms);
+            positions[index] = (first..end).find(|position| fits(recorded[*position]));
         }
     }
-    matches.into_iter().map(|(event, position)| (event.id.clone(), recorded[position].id.clone())).collect()
+    let ids =
+        |(event, position): (&Event, Option<usize>)| Some((event.id.clone(), recorded[position?].id.clone()));
+    seen.into_iter().zip(positions).filter_map(ids).collect()
 }
 
-fn is_same(one: &Event, other: &Event) -> bool {
-    one.kind == other.kind && (one.at_ms - other.at_ms).abs() <= TOGETHER_MS && has_same_subject(one, other)
+/// Removes what `node` has seen in a period if another node has recorded that it lost contact with `node` then. Such a node
+/// was cut off, and the others have not failed. It keeps the returns of nodes whose outages are recorded.
+pub fn omit_own_outage(seen: &mut Vec<Event>, recorded: &[Event], node: i32, period: &RangeInclusive<i64>) {
+    let is_down_at = |object: &Object, at_ms: i64| {
+        let passages =
+            recorded.iter().filter(|it| is_passage(it) && it.object == *object && it.at_ms <= at_ms);
+        passages.max_by_key(|it| it.at_ms).is_some_and(|last| last.kind == EventKind::NodeDown)
+    };
+    let own = Object::Node(node);
+    let is_own_failure =
+        |it: &Event| it.kind == EventKind::NodeDown && it.object == own && period.contains(&it.at_ms);
+    if is_down_at(&own, *period.start()) || recorded.iter().any(is_own_failure) {
+        let ends_outage = |it: &Event| it.kind == EventKind::NodeUp && is_down_at(&it.object, it.at_ms);
+        seen.retain(|it| !period.contains(&it.at_ms) || ends_outage(it));
+    }
+}
+
+fn by_time(events: &[Event]) -> Vec<&Event> {
+    let mut sorted: Vec<&Event> = events.iter().collect();
+    sorted.sort_by_key(|event| event.at_ms);
+    sorted
+}
+
+fn is_passage(event: &Event) -> bool {
+    matches!(event.kind, EventKind::NodeUp | EventKind::NodeDown)
+}
+
+fn is_same(one: &Event, other: &Event, gap_ms: i64) -> bool {
+    one.kind == other.kind && (one.at_ms - other.at_ms).abs() <= gap_ms && has_same_subject(one, other)
 }
 
 /// When something happens to many partitions, each node may have grouped them differently, so one common partition is enough.
 fn has_same_subject(one: &Event, other: &Event) -> bool {
-    let is_passage = |event: &Event| matches!(event.kind, EventKind::NodeUp | EventKind::NodeDown);
     let shares =
         |(topic, ranges): (&String, &String)| numbers(ranges).any(|index| other.touches(topic, Some(index)));
     if is_passage(one) && is_passage(other) {
@@ -44,7 +84,6 @@ fn has_same_subject(one: &Event, other: &Event) -> bool {
 #[cfg(test)]
 mod tests {
     use chronik_admin_types::v1::EventKind::{LeaderLost, NodeDown, NodeUp};
-    use chronik_admin_types::v1::Object;
 
     use super::*;
 
@@ -66,7 +105,7 @@ mod tests {
     }
 
     fn unrecorded(seen: &[Event], recorded: &[Event]) -> Vec<i64> {
-        let ids = recorded_ids(seen, recorded);
+        let ids = recorded_ids(seen, recorded, 0);
         seen.iter().filter(|event| !ids.contains_key(&event.id)).map(|event| event.at_ms / 1000).collect()
     }
 
@@ -88,7 +127,32 @@ mod tests {
     }
 
     #[test]
+    fn an_event_that_only_this_node_has_seen_does_not_take_the_record_of_a_later_one() {
+        let seen = [lost("0", 18), lost("0", 19), lost("0-1", 26)];
+        assert_eq!(unrecorded(&seen, &[lost("0-1", 26), lost("0", 18)]), [19]);
+        assert_eq!(unrecorded(&seen[2..], &[lost("0-1", 16)]), [0; 0], "this node has noticed it late");
+    }
+
+    #[test]
+    fn a_node_that_was_cut_off_keeps_only_the_end_of_a_recorded_outage() {
+        let kept = |recorded: &[Event]| {
+            let mut seen = vec![lost("0", 1), of_node(NodeDown, 11), lost("0", 12), of_node(NodeUp, 19)];
+            omit_own_outage(&mut seen, recorded, 1, &(10_000..=20_000));
+            seen.iter().map(|event| event.at_ms / 1000).collect::<Vec<_>>()
+        };
+        let own = |kind, second| Event { object: Object::Node(1), ..of_node(kind, second) };
+        assert_eq!(kept(&[own(NodeDown, 11), own(NodeUp, 19)]), [1]);
+        assert_eq!(kept(&[own(NodeDown, 9)]), [1]);
+        assert_eq!(kept(&[own(NodeDown, 11), of_node(NodeDown, 11)]), [1, 19]);
+        assert_eq!(kept(&[own(NodeDown, 2), own(NodeUp, 8)]), [1, 11, 12, 19], "its own outage had ended");
+    }
+
+    #[test]
     fn an_older_record_is_of_another_event() {
         assert_eq!(unrecorded(&[of_node(NodeDown, 16)], &[of_node(NodeDown, 0)]), [16]);
+        let matches = |seen_since_ms| {
+            recorded_ids(&[of_node(NodeDown, 6)], &[of_node(NodeDown, 1)], seen_since_ms).len()
+        };
+        assert_eq!([matches(0), matches(3000)], [1, 0], "the node has started after that record");
     }
 }

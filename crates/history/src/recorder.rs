@@ -8,7 +8,7 @@
 //!
 //! Must never: fail a change because its entry cannot be written; the node's log has every one.
 
-use std::collections::VecDeque;
+use std::collections::{HashSet, VecDeque};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
@@ -221,15 +221,11 @@ impl Recorder {
         self.kept.lock().waiting.iter().take(limit).cloned().collect()
     }
 
-    /// Drops entries that a quorum has in the topic.
+    /// Drops the entries from [`Self::waiting_shared`] that a quorum has in the topic.
     pub fn is_recorded(&self, entries: &[Arc<Entry>]) {
+        let recorded: HashSet<_> = entries.iter().map(Arc::as_ptr).collect();
         let mut kept = self.kept.lock();
-        for entry in entries {
-            // The first of these entries may have been lost already if there were too many.
-            if kept.waiting.front().is_some_and(|first| first.id() == entry.id()) {
-                kept.waiting.pop_front();
-            }
-        }
+        kept.waiting.retain(|entry| !recorded.contains(&Arc::as_ptr(entry)));
         if kept.waiting.is_empty()
             && let Some(path) = &self.path
             && let Err(error) = kept.empty_file(path)

@@ -189,11 +189,12 @@ fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut
 }
 
 /// Returns how the node came (`true`) and went (`false`) between two snapshots, in the order of time. Of many
-/// changes, only the last two are returned.
+/// changes, only the last two or three are returned, so that they still alternate.
 fn passages(before: &TopologySnapshot, after: &TopologySnapshot, id: BrokerId) -> impl Iterator<Item = bool> {
     let of = |snapshot: &TopologySnapshot| snapshot.passages.get(&id).copied().unwrap_or(0);
     let (old, new) = (of(before), of(after));
-    (old.max(new.saturating_sub(2))..new).map(|passage| passage.is_multiple_of(2))
+    let count = new.saturating_sub(old);
+    (new - count.min(2 + count % 2)..new).map(|passage| passage.is_multiple_of(2))
 }
 
 fn operations(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut Vec<Observation>) {
@@ -359,7 +360,8 @@ mod tests {
         assert_eq!(reported(1, 2), [down]);
         assert_eq!(reported(0, 2), [up, down], "there for a moment only");
         assert_eq!(reported(1, 3), [down, up], "started again at once");
-        assert_eq!(reported(1, 8), [up, down], "only the last of many");
+        assert_eq!(reported(1, 8), [down, up, down], "only the last of many");
+        assert_eq!(reported(1, 9), [down, up]);
         assert_eq!(passages(&TopologySnapshot::default(), &snapshot(1), 3).collect::<Vec<_>>(), [up]);
 
         let after_pause = |before, after| {

@@ -7,6 +7,7 @@
 //! Must never: keep a change waiting until its entry is in the topic.
 
 mod acl_changes;
+mod observed;
 mod reading;
 mod starting;
 mod watching;
@@ -35,6 +36,7 @@ use chronik_status::views::METADATA_NAME;
 
 use acl_changes::RecordedAcls;
 pub use acl_changes::{AclChanges, changed_acl};
+use observed::Seen;
 
 /// How long a quorum may take to commit a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -56,8 +58,7 @@ pub struct History {
     records: Arc<Records>,
     /// Collects the events of this node's services until they are written.
     pub recorder: Arc<Recorder>,
-    /// Events that this node has seen and that may not have been recorded by any node: see [`watching`].
-    seen: Mutex<Vec<Event>>,
+    seen: Mutex<Seen>,
     recorded_acls: Mutex<RecordedAcls>,
     /// The file that has them over a restart.
     acl_file: Option<PathBuf>,
@@ -82,7 +83,7 @@ impl History {
             context,
             records,
             recorder,
-            seen: Mutex::default(),
+            seen: Mutex::new(Seen { events: Vec::new(), since_ms: now_ms() }),
             deletions: Mutex::default(),
             corrupt: Mutex::default(),
             started: Instant::now(),
@@ -131,12 +132,15 @@ pub fn start_tasks(history: &Arc<History>) {
 
 /// Writes the recorder's entries to the topic. What is left at a stop is written after the next start.
 async fn record(history: Arc<History>, task: Task) {
-    let mut backoff = Backoff::fixed(PAUSE);
+    let (mut backoff, mut is_compared) = (Backoff::fixed(PAUSE), false);
     loop {
         if history.history_topic().is_none() {
             history.create_history().await;
             backoff.pause().await;
             continue;
+        }
+        if !std::mem::replace(&mut is_compared, true) {
+            history.drop_recorded_observations().await;
         }
         history.recorder.news().await;
         let describe = |failure: Failure| failure.message.unwrap_or_else(|| failure.error.to_string());
