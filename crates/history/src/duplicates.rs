@@ -1,6 +1,6 @@
 //! Compares the events that one node has seen with those that other nodes have recorded.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use chronik_admin_types::v1::{Event, EventKind, Object, numbers};
@@ -15,7 +15,7 @@ pub const MAX_GAP_MS: i64 = 15_000;
 ///
 /// The events of one subject are matched in the order of time, so the record of a node's outage does not stand for its next
 /// one too. Close pairs are matched first, so an event that only one node has seen does not take the record of a later one.
-pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> HashMap<String, String> {
+pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> BTreeMap<String, String> {
     let (seen, recorded) = (by_time(seen), by_time(recorded));
     // For each seen event, the position of its record.
     let mut positions: Vec<Option<usize>> = vec![None; seen.len()];
@@ -27,6 +27,11 @@ pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> H
             let related = |other: usize| positions[other].filter(|_| has_same_subject(seen[other], event));
             let first = (0..index).rev().find_map(related).map_or(0, |position| position + 1);
             let end = (index + 1..seen.len()).find_map(related).unwrap_or(recorded.len());
+            // If a node's failure has no record, an earlier record is not of its return.
+            let previous = (0..index).rev().find(|other| has_same_subject(seen[*other], event));
+            let unrecorded = previous.filter(|other| is_passage(event) && positions[*other].is_none());
+            let since_ms =
+                unrecorded.map_or(since_ms, |other| since_ms.max(seen[other].at_ms - USUAL_GAP_MS));
             let fits = |record: &Event| record.at_ms >= since_ms && is_same(record, event, gap_ms);
             positions[index] = (first..end).find(|position| fits(recorded[*position]));
         }
@@ -34,6 +39,20 @@ pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> H
     let ids =
         |(event, position): (&Event, Option<usize>)| Some((event.id.clone(), recorded[position?].id.clone()));
     seen.into_iter().zip(positions).filter_map(ids).collect()
+}
+
+/// Dates each failure before the record of the node's return, which a node that restarts at once can have made first.
+pub fn date_before_returns(seen: &mut [Event], recorded: &[Event], recorded_as: &BTreeMap<String, String>) {
+    let mut returns: BTreeMap<Object, i64> = BTreeMap::new();
+    for event in seen.iter_mut().rev().filter(|event| is_passage(event)) {
+        if let Some(return_ms) = returns.remove(&event.object) {
+            event.at_ms = event.at_ms.min(return_ms - 1);
+        }
+        let id = recorded_as.get(&event.id).filter(|_| event.kind == EventKind::NodeUp);
+        if let Some(record) = id.and_then(|id| recorded.iter().find(|record| record.id == *id)) {
+            returns.insert(event.object.clone(), record.at_ms);
+        }
+    }
 }
 
 /// Removes what `node` has seen in a period if another node has recorded that it lost contact with `node` then. Such a node
@@ -131,6 +150,17 @@ mod tests {
         let seen = [lost("0", 18), lost("0", 19), lost("0-1", 26)];
         assert_eq!(unrecorded(&seen, &[lost("0-1", 26), lost("0", 18)]), [19]);
         assert_eq!(unrecorded(&seen[2..], &[lost("0-1", 16)]), [0; 0], "this node has noticed it late");
+    }
+
+    #[test]
+    fn an_unrecorded_failure_is_followed_by_a_return() {
+        let mut seen = [of_node(NodeDown, 10), of_node(NodeUp, 11)];
+        assert_eq!(unrecorded(&seen, &[of_node(NodeUp, 2)]), [10, 11]);
+
+        let recorded = [of_node(NodeUp, 9)];
+        let recorded_as = recorded_ids(&seen, &recorded, 0);
+        date_before_returns(&mut seen, &recorded, &recorded_as);
+        assert_eq!((seen[0].at_ms, recorded_as.len()), (8999, 1));
     }
 
     #[test]

@@ -37,6 +37,12 @@ impl TopologySnapshot {
             *earlier = count - count.saturating_sub(*earlier) % 2;
         }
     }
+
+    /// Ignores a new metadata leader that is down. Its old claim counts again when another node restores the majority.
+    pub fn omit_absent_leader(&mut self, earlier: &Self) {
+        let is_down = |id: &BrokerId| self.passages.get(id).is_some_and(|count| count.is_multiple_of(2));
+        self.leader = self.leader.filter(|id| !is_down(id) || earlier.leader == Some(*id));
+    }
 }
 
 /// A difference between two snapshots.
@@ -347,6 +353,20 @@ mod tests {
             [topic],
             "an unrelated image"
         );
+    }
+
+    #[test]
+    fn a_node_that_is_down_does_not_become_the_metadata_leader() {
+        let leader = |earlier, count| {
+            let mut after = TopologySnapshot {
+                leader: Some(3),
+                passages: [(3, count)].into(),
+                ..TopologySnapshot::default()
+            };
+            after.omit_absent_leader(&TopologySnapshot { leader: earlier, ..TopologySnapshot::default() });
+            after.leader
+        };
+        assert_eq!([leader(None, 2), leader(None, 3), leader(Some(3), 2)], [None, Some(3), Some(3)]);
     }
 
     #[test]

@@ -15,7 +15,9 @@ use std::sync::Arc;
 
 use chronik_admin_types::v1::{Event, EventKind};
 use chronik_cluster::now_ms;
-use chronik_history::duplicates::{MAX_GAP_MS, USUAL_GAP_MS, omit_own_outage, recorded_ids};
+use chronik_history::duplicates::{
+    MAX_GAP_MS, USUAL_GAP_MS, date_before_returns, omit_own_outage, recorded_ids,
+};
 use chronik_history::{Entry, Gatherer, Recalled, Wanted};
 use chronik_raft::METADATA_GROUP;
 use chronik_util::retry::Backoff;
@@ -160,10 +162,11 @@ impl History {
     /// Records the remembered events up to a time, except for those that are `recorded` already.
     fn record_seen(&self, until_ms: i64, recorded: &[Event], gatherer: &mut Gatherer) {
         let mut seen = self.seen.lock();
-        let due: Vec<Event> = seen.events.extract_if(.., |event| event.at_ms <= until_ms).collect();
+        let mut due: Vec<Event> = seen.events.extract_if(.., |event| event.at_ms <= until_ms).collect();
         let recorded_as = recorded_ids(&due, recorded, seen.since_ms);
         seen.since_ms = seen.since_ms.max(until_ms.min(now_ms()));
         drop(seen);
+        date_before_returns(&mut due, recorded, &recorded_as);
         for (own, known) in &recorded_as {
             gatherer.is_known_as(own, known);
         }

@@ -58,8 +58,9 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
         let (mut events, mut has_lost_leader) = (Vec::new(), false);
         if is_changed || was_paused {
             let earlier = std::mem::replace(&mut generation, history.context.liveness.generation());
-            let (began, after) =
+            let (began, mut after) =
                 (Instant::now(), history.topology((earlier == generation).then_some(&before)));
+            after.omit_absent_leader(&before);
             if was_paused {
                 before.omit_outages_until(&after);
                 gatherer.forget_returns();
