@@ -11,6 +11,7 @@ import time
 
 import checker
 import cluster as clusters
+import messages
 import pytest
 import wire
 from cluster import until
@@ -145,3 +146,20 @@ def test_a_batch_that_a_transfer_rejects_gets_the_next_leader(patient_cluster, t
         patient_cluster.wait_in_sync(topic)
     # On a busy machine, the node's wait for the next leader can end first.
     assert len(rejections) == 20 and all(is_redirected or seconds >= 0.25 for is_redirected, seconds in rejections), rejections
+
+
+def test_a_follower_that_is_no_longer_a_broker_is_in_no_isr(topic):
+    with clusters.Cluster(3, settings=clusters.UNHURRIED) as cluster:
+        checker.create(cluster, topic)
+        asked, failed = cluster.others(cluster.leader(topic))
+        with messages.Connection(asked.address) as connection:
+
+            def without_the_broker():
+                response = connection.ask("Metadata", 8, topics=[{"name": topic}])
+                (partition,) = response["topics"][0]["partitions"]
+                is_listed = failed.id in [broker["node_id"] for broker in response["brokers"]]
+                return not is_listed and partition
+
+            failed.process.terminate()
+            assert failed.id not in until(without_the_broker, "the node has stopped", 60, 0)["isr_nodes"]
+        assert failed.ended() == 0

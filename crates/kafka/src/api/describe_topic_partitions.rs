@@ -179,7 +179,7 @@ fn respond_partition(
         .with_leader_id(BrokerId(leader.unwrap_or(-1)))
         .with_leader_epoch(partition.leader_epoch)
         .with_replica_nodes(brokers(&partition.replicas))
-        .with_isr_nodes(brokers(&partition.isr))
+        .with_isr_nodes(brokers(&cluster.isr(partition)))
         // Eligible leader replicas do not exist here. The schema allows null, but Java's client 4.3 fails on
         // it.
         .with_eligible_leader_replicas(Some(Vec::new()))

@@ -287,7 +287,7 @@ fn respond_partition(
         .with_leader_id(BrokerId(leader.unwrap_or(-1)))
         .with_leader_epoch(partition.leader_epoch)
         .with_replica_nodes(brokers(&partition.replicas))
-        .with_isr_nodes(brokers(&partition.isr))
+        .with_isr_nodes(brokers(&cluster.isr(partition)))
         .with_offline_replicas(brokers(&cluster.offline(partition)))
 }
 

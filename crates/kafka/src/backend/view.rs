@@ -27,6 +27,8 @@ pub struct ClusterInfo {
     pub controller: Option<i32>,
     /// The live brokers that have the listener, by ascending id.
     pub brokers: Vec<BrokerInfo>,
+    /// The brokers that are not alive.
+    pub down: Vec<i32>,
 }
 
 impl ClusterInfo {
@@ -40,6 +42,13 @@ impl ClusterInfo {
     pub(crate) fn leader(&self, partition: &PartitionInfo) -> Result<i32, ResponseError> {
         let leader = partition.leader.ok_or(ResponseError::LeaderNotAvailable)?;
         self.broker(leader).map(|broker| broker.id).ok_or(ResponseError::ListenerNotFound)
+    }
+
+    /// Returns the ISR of a partition. As in Kafka, a follower leaves it together with the list of brokers, although the
+    /// leader reports that a moment later.
+    pub(crate) fn isr(&self, partition: &PartitionInfo) -> Vec<i32> {
+        let stays = |id: &i32| partition.leader == Some(*id) || !self.down.contains(id);
+        partition.isr.iter().copied().filter(stays).collect()
     }
 
     /// Returns the replicas of a partition that clients of this listener cannot reach.

@@ -26,13 +26,20 @@ impl Topics {
         // A node that is cut off cannot tell which brokers are alive. Its clients may still reach the others, so it lists all of
         // them.
         let is_cut_off = !self.context.metadata.hears_a_majority();
-        let alive = image.brokers().values().filter(|b| is_cut_off || self.context.liveness.is_alive(b.id));
-        let brokers: Vec<_> = alive.filter_map(|broker| broker_info(broker, listener)).collect();
+        let (alive, down): (Vec<_>, Vec<_>) =
+            image.brokers().values().partition(|b| is_cut_off || self.context.liveness.is_alive(b.id));
+        let down = down.into_iter().map(|broker| broker.id).collect();
+        let brokers: Vec<_> = alive.into_iter().filter_map(|broker| broker_info(broker, listener)).collect();
         // librdkafka waits for a missing controller without requesting metadata again. Every node forwards changes, so this
         // one stands in during an election.
         let candidates = [self.context.metadata.leader(), (!is_cut_off).then(|| self.context.id())];
         let controller = candidates.into_iter().flatten().find(|id| brokers.iter().any(|it| it.id == *id));
-        ClusterInfo { cluster_id: image.cluster_id().unwrap_or_default().to_owned(), controller, brokers }
+        ClusterInfo {
+            cluster_id: image.cluster_id().unwrap_or_default().to_owned(),
+            controller,
+            brokers,
+            down,
+        }
     }
 
     /// Returns the brokers with their addresses for `listener`, whether or not they are alive.
