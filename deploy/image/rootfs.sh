@@ -30,7 +30,11 @@ for program in chronik-server chronikctl; do
     chmod 0755 "$root/usr/bin/$program"
     libraries=$(ldd "$programs/$program") || fail "$programs/$program is not a dynamically linked program for this machine"
     if grep 'not found' <<<"$libraries" >&2; then fail "this machine lacks libraries that $program needs"; fi
-    grep -o '/[^ ]*' <<<"$libraries" | while read -r library; do put "$library" "$library" 0755; done
+    # The image has no ld.so.cache, so the loader finds a library only in its default directories, such as that of libc.
+    directory=$(dirname "$(awk '$1 ~ /^libc\.so/ { print $3 }' <<<"$libraries")")
+    awk '$2 == "=>" { print $3 }' <<<"$libraries" | while read -r library; do put "$library" "$directory/${library##*/}" 0755; done
+    loader=$(awk '$1 ~ /^\// { print $1 }' <<<"$libraries")
+    put "$loader" "$loader" 0755
 done
 
 # Older versions load their DNS resolver from libraries that ldd does not list.

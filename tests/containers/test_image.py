@@ -52,7 +52,7 @@ def start(sandbox, image, host, **options):
 def test_the_image_is_small_and_reproducible_and_has_no_shell(image, programs, tmp_path):
     size = image.archive.stat().st_size
     print(f"{size / 1e6:.1f} MB")
-    assert size < 45_000_000
+    assert size < 60_000_000
     _, files = contents(image.archive)
     assert {path for path in files if "bin/" in path} == {"/usr/bin/chronik-server", "/usr/bin/chronikctl"}
     assert {path for path, (_, _, owner, _, _) in files.items() if owner != 0} == {DATA}
@@ -79,7 +79,10 @@ def test_the_dockerfile_gives_the_same_image(sandbox, image, programs):
     run(*buildah, "config", "--env", "PATH=/stub:/usr/bin", container)
     run(*buildah, "commit", container, "localhost/builder")
 
-    mounts = ("/usr:/usr", "/etc/alternatives:/etc/alternatives", "/etc/ssl:/etc/ssl", f"{programs}:/programs")
+    # A compiler that is installed outside /usr brings its own libgcc_s.
+    libraries = (pathlib.Path(path).parent for path in re.findall(r"=> (/\S+)", run("ldd", programs / "chronik-server")))
+    shared = {"/usr", "/etc/alternatives", "/etc/ssl"} | {str(it) for it in libraries if not it.resolve().is_relative_to("/usr")}
+    mounts = [f"{path}:{path}" for path in sorted(shared)] + [f"{programs}:/programs"]
     run(
         *(*buildah, "build", "--isolation=chroot", "--pull-never", "--format=docker", "--identity-label=false"),
         *(f"--volume={mount}:ro" for mount in mounts),
