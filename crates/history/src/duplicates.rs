@@ -55,8 +55,8 @@ pub fn date_before_returns(seen: &mut [Event], recorded: &[Event], recorded_as: 
     }
 }
 
-/// Removes what `node` has seen in a period if another node has recorded that it lost contact with `node` then. Such a node
-/// was cut off, and the others have not failed. It keeps the returns of nodes whose outages are recorded.
+/// Removes what `node` has seen in a period while, according to the records, another node had lost contact with it. It
+/// was cut off then, and the others have not failed. It keeps the returns of nodes whose outages are recorded.
 pub fn omit_own_outage(seen: &mut Vec<Event>, recorded: &[Event], node: i32, period: &RangeInclusive<i64>) {
     let is_down_at = |object: &Object, at_ms: i64| {
         let passages =
@@ -64,12 +64,13 @@ pub fn omit_own_outage(seen: &mut Vec<Event>, recorded: &[Event], node: i32, per
         passages.max_by_key(|it| it.at_ms).is_some_and(|last| last.kind == EventKind::NodeDown)
     };
     let own = Object::Node(node);
-    let is_own_failure =
-        |it: &Event| it.kind == EventKind::NodeDown && it.object == own && period.contains(&it.at_ms);
-    if is_down_at(&own, *period.start()) || recorded.iter().any(is_own_failure) {
-        let ends_outage = |it: &Event| it.kind == EventKind::NodeUp && is_down_at(&it.object, it.at_ms);
-        seen.retain(|it| !period.contains(&it.at_ms) || ends_outage(it));
-    }
+    let was_cut_off = |at_ms: i64| {
+        let is_close =
+            |it: &Event| is_passage(it) && it.object == own && (it.at_ms - at_ms).abs() <= USUAL_GAP_MS;
+        is_down_at(&own, at_ms) || recorded.iter().any(is_close)
+    };
+    let ends_outage = |it: &Event| it.kind == EventKind::NodeUp && is_down_at(&it.object, it.at_ms);
+    seen.retain(|it| !period.contains(&it.at_ms) || !was_cut_off(it.at_ms) || ends_outage(it));
 }
 
 fn by_time(events: &[Event]) -> Vec<&Event> {
@@ -174,6 +175,7 @@ mod tests {
         assert_eq!(kept(&[own(NodeDown, 11), own(NodeUp, 19)]), [1]);
         assert_eq!(kept(&[own(NodeDown, 9)]), [1]);
         assert_eq!(kept(&[own(NodeDown, 11), of_node(NodeDown, 11)]), [1, 19]);
+        assert_eq!(kept(&[own(NodeDown, 17)]), [1, 11, 12], "it ran during the first part of the period");
         assert_eq!(kept(&[own(NodeDown, 2), own(NodeUp, 8)]), [1, 11, 12, 19], "its own outage had ended");
     }
 

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{Event, EventKind, Object, ranges};
+use chronik_admin_types::v1::{Event, EventKind, Object, PartitionChange, numbers, ranges};
 use chronik_metadata::BrokerId;
 use chronik_metadata::named_nodes;
 
@@ -241,16 +241,33 @@ impl Gathered {
         let topics: Vec<(String, BTreeSet<i32>)> = partitions.into_iter().collect();
         let mut event = |topics: &[(String, BTreeSet<i32>)]| {
             let touched = topics.iter().map(|(topic, indexes)| (topic.clone(), ranges(indexes))).collect();
+            let changes = changes.take(like.kind, topics);
+            let to = last_leaders(like.kind, &changes, topics).unwrap_or_else(|| to.clone());
             Event {
                 id: ids.next(),
                 at_ms: since_ms,
                 kind: like.kind,
-                changes: changes.take(like.kind, topics),
+                changes,
                 cause: cause.clone(),
                 ..Event::of_partitions(touched, in_words(like.kind, &from, &to, cause.is_some()))
             }
         };
         topics.chunks(TOPICS_AT_ONCE).map(&mut event).collect()
+    }
+}
+
+/// The leaders after a change of leaders, without those in between; `None` unless `changes` has all partitions.
+fn last_leaders(
+    kind: EventKind,
+    changes: &[PartitionChange],
+    topics: &[(String, BTreeSet<i32>)],
+) -> Option<BTreeSet<BrokerId>> {
+    let changed = changes.iter().flat_map(|change| change.partitions.values()).flat_map(|it| numbers(it));
+    let is_complete = changed.count() == topics.iter().map(|(_, indexes)| indexes.len()).sum::<usize>();
+    if kind == EventKind::LeaderChanged && is_complete {
+        changes.iter().map(|it| it.leader).collect()
+    } else {
+        None
     }
 }
 
@@ -272,7 +289,6 @@ fn in_words(kind: EventKind, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>,
 
 #[cfg(test)]
 mod tests {
-    use chronik_admin_types::v1::{PartitionChange, numbers};
     use chronik_metadata::Topic;
     use uuid::Uuid;
 
@@ -322,6 +338,16 @@ mod tests {
             .collect();
         let expected = [("orders-2", false), ("orders-0", false), ("orders-1", true)];
         assert_eq!(reported, expected.map(|(object, is_explained)| (object.to_owned(), is_explained)));
+    }
+
+    #[test]
+    fn a_leader_in_between_is_not_named() {
+        let (orders, mut gatherer) = (topic("orders"), gatherer());
+        for to in [1, 2] {
+            gatherer.take_in(0, vec![seen(EventKind::LeaderChanged, &orders, 0, &[1], &[to])]);
+        }
+        let messages: Vec<_> = gatherer.settled(1000).into_iter().map(|event| event.message).collect();
+        assert_eq!(messages, ["orders-0: leader node 1 → node 2"]);
     }
 
     #[test]
