@@ -26,6 +26,7 @@ FAULTS = [
     ("RecordsRefused", "chronik_records_refused", ZERO, ONE),
     ("DiskFull", "chronik_disk_free_bytes", "16x30", "16x25 4x5"),
     ("DiskLow", "chronik_disk_free_bytes", "16x30", "14x30"),
+    ("DiskFilling", 'chronik_health_finding code="disk_filling"', ZERO, ONE),
     ("VolumeFaulty", 'chronik_volume_state state="failed"', GONE, ONE),
     ("SegmentVolumeFull", 'chronik_volume_space_level volume="segments"', ZERO, ONE),
     ("CertificateExpiring", "chronik_admin_certificate_expiry_timestamp_seconds", f"{15 * 86400}x30", f"{13 * 86400}x30"),
