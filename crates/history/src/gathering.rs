@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chronik_admin_types::v1::{Event, EventKind, Object, PartitionChange, numbers, ranges};
+use chronik_admin_types::v1::{Event, EventKind, Object, ranges};
 use chronik_metadata::BrokerId;
 use chronik_metadata::named_nodes;
 
@@ -58,8 +58,8 @@ struct Gathered {
     cause: Option<String>,
     from: BTreeSet<BrokerId>,
     to: BTreeSet<BrokerId>,
-    /// The partitions, by topic.
-    partitions: BTreeMap<String, BTreeSet<i32>>,
+    /// The partitions by topic, each with its last leader if the leaders have changed.
+    partitions: BTreeMap<String, BTreeMap<i32, Option<BrokerId>>>,
 }
 
 /// The last time that a node came or went.
@@ -140,10 +140,13 @@ impl Gatherer {
         });
         gathered.newest_ms = at_ms;
         gathered.from.extend(from);
-        gathered.to.extend(to);
+        let leader = to.first().copied().filter(|_| kind == EventKind::LeaderChanged);
+        if leader.is_none() {
+            gathered.to.extend(to);
+        }
         match gathered.partitions.get_mut(topic) {
-            Some(indexes) => drop(indexes.insert(index)),
-            None => drop(gathered.partitions.insert(topic.to_owned(), BTreeSet::from([index]))),
+            Some(indexes) => drop(indexes.insert(index, leader)),
+            None => drop(gathered.partitions.insert(topic.to_owned(), BTreeMap::from([(index, leader)]))),
         }
         like
     }
@@ -154,7 +157,7 @@ impl Gatherer {
         self.open.retain(|like, gathered| {
             if like.kind == EventKind::LeaderLost
                 && let Some(indexes) = gathered.partitions.get_mut(topic)
-                && indexes.remove(&index)
+                && indexes.remove(&index).is_some()
                 && indexes.is_empty()
             {
                 gathered.partitions.remove(topic);
@@ -237,37 +240,22 @@ impl Gatherer {
 
 impl Gathered {
     fn into_events(self, like: Like, ids: &Ids, changes: &mut Changes) -> Vec<Event> {
-        let Self { since_ms, cause, from, to, partitions, .. } = self;
-        let topics: Vec<(String, BTreeSet<i32>)> = partitions.into_iter().collect();
+        let Self { since_ms, cause, from, mut to, partitions, .. } = self;
+        to.extend(partitions.values().flat_map(BTreeMap::values).flatten());
+        let topics: Vec<(String, BTreeSet<i32>)> =
+            partitions.into_iter().map(|(topic, indexes)| (topic, indexes.into_keys().collect())).collect();
         let mut event = |topics: &[(String, BTreeSet<i32>)]| {
             let touched = topics.iter().map(|(topic, indexes)| (topic.clone(), ranges(indexes))).collect();
-            let changes = changes.take(like.kind, topics);
-            let to = last_leaders(like.kind, &changes, topics).unwrap_or_else(|| to.clone());
             Event {
                 id: ids.next(),
                 at_ms: since_ms,
                 kind: like.kind,
-                changes,
+                changes: changes.take(like.kind, topics),
                 cause: cause.clone(),
                 ..Event::of_partitions(touched, in_words(like.kind, &from, &to, cause.is_some()))
             }
         };
         topics.chunks(TOPICS_AT_ONCE).map(&mut event).collect()
-    }
-}
-
-/// The leaders after a change of leaders, without those in between; `None` unless `changes` has all partitions.
-fn last_leaders(
-    kind: EventKind,
-    changes: &[PartitionChange],
-    topics: &[(String, BTreeSet<i32>)],
-) -> Option<BTreeSet<BrokerId>> {
-    let changed = changes.iter().flat_map(|change| change.partitions.values()).flat_map(|it| numbers(it));
-    let is_complete = changed.count() == topics.iter().map(|(_, indexes)| indexes.len()).sum::<usize>();
-    if kind == EventKind::LeaderChanged && is_complete {
-        changes.iter().map(|it| it.leader).collect()
-    } else {
-        None
     }
 }
 
@@ -289,6 +277,7 @@ fn in_words(kind: EventKind, from: &BTreeSet<BrokerId>, to: &BTreeSet<BrokerId>,
 
 #[cfg(test)]
 mod tests {
+    use chronik_admin_types::v1::{PartitionChange, numbers};
     use chronik_metadata::Topic;
     use uuid::Uuid;
 
@@ -341,13 +330,14 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_in_between_is_not_named() {
+    fn an_event_names_the_last_leader_of_its_own_changes() {
         let (orders, mut gatherer) = (topic("orders"), gatherer());
         for to in [1, 2] {
             gatherer.take_in(0, vec![seen(EventKind::LeaderChanged, &orders, 0, &[1], &[to])]);
         }
+        gatherer.take_in(0, vec![seen(EventKind::LeaderChanged, &orders, 0, &[2], &[3])]);
         let messages: Vec<_> = gatherer.settled(1000).into_iter().map(|event| event.message).collect();
-        assert_eq!(messages, ["orders-0: leader node 1 → node 2"]);
+        assert_eq!(messages, ["orders-0: leader node 1 → node 2", "orders-0: leader node 2 → node 3"]);
     }
 
     #[test]

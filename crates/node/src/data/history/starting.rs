@@ -58,13 +58,14 @@ impl History {
         }
         let is_passage = |it: &Event| matches!(it.kind, EventKind::NodeUp | EventKind::NodeDown);
         let passages = self.recorded_events(started_ms - MAX_START_MS, MAX_EVENTS, is_passage).await?;
-        let last = passages.iter().rev().find(|it| it.object == Object::Node(id));
+        let own = || passages.iter().filter(|it| it.object == Object::Node(id));
+        let failures = own().filter(|it| it.kind == EventKind::NodeDown).map(|it| it.at_ms);
+        let down_ms = failures.filter(|at_ms| *at_ms <= started_ms).max().unwrap_or(i64::MIN);
+        let is_recorded = own().any(|it| it.kind == EventKind::NodeUp && it.at_ms >= down_ms);
         // A new cluster has no earlier entries.
         let earlier =
             Wanted { since_ms: None, until_ms: Some(started_ms), limit: 1, fits: Box::new(|_| true) };
-        if last.is_none_or(|it| it.kind == EventKind::NodeDown)
-            && !self.recall_recorded(&earlier).await.entries.is_empty()
-        {
+        if !is_recorded && !self.recall_recorded(&earlier).await.entries.is_empty() {
             let message = format!("node {id} is up");
             events.push(Event { kind: EventKind::NodeUp, ..event(started_ms, Object::Node(id), message) });
         }
