@@ -57,16 +57,24 @@ pub fn date_before_returns(seen: &mut [Event], recorded: &[Event], recorded_as: 
 
 /// Removes what `node` has seen in a period while, according to the records, another node had lost contact with it. It
 /// was cut off then, and the others have not failed. It keeps the returns of nodes whose outages are recorded.
-pub fn omit_own_outage(seen: &mut Vec<Event>, recorded: &[Event], node: i32, period: &RangeInclusive<i64>) {
+///
+/// An outage that ended with the node's start, at `started_ms`, does not count.
+pub fn omit_own_outage(
+    seen: &mut Vec<Event>,
+    recorded: &[Event],
+    node: i32,
+    started_ms: i64,
+    period: &RangeInclusive<i64>,
+) {
+    let own = Object::Node(node);
+    let is_of_start = |it: &Event| it.object == own && it.at_ms <= started_ms + USUAL_GAP_MS;
+    let recorded: Vec<&Event> = recorded.iter().filter(|it| is_passage(it) && !is_of_start(it)).collect();
     let is_down_at = |object: &Object, at_ms: i64| {
-        let passages =
-            recorded.iter().filter(|it| is_passage(it) && it.object == *object && it.at_ms <= at_ms);
+        let passages = recorded.iter().filter(|it| it.object == *object && it.at_ms <= at_ms);
         passages.max_by_key(|it| it.at_ms).is_some_and(|last| last.kind == EventKind::NodeDown)
     };
-    let own = Object::Node(node);
     let was_cut_off = |at_ms: i64| {
-        let is_close =
-            |it: &Event| is_passage(it) && it.object == own && (it.at_ms - at_ms).abs() <= USUAL_GAP_MS;
+        let is_close = |it: &&Event| it.object == own && (it.at_ms - at_ms).abs() <= USUAL_GAP_MS;
         is_down_at(&own, at_ms) || recorded.iter().any(is_close)
     };
     let ends_outage = |it: &Event| it.kind == EventKind::NodeUp && is_down_at(&it.object, it.at_ms);
@@ -166,14 +174,20 @@ mod tests {
 
     #[test]
     fn a_node_that_was_cut_off_keeps_only_the_end_of_a_recorded_outage() {
-        let kept = |recorded: &[Event]| {
+        let kept_since = |started_ms, recorded: &[Event]| {
             let mut seen = vec![lost("0", 1), of_node(NodeDown, 11), lost("0", 12), of_node(NodeUp, 19)];
-            omit_own_outage(&mut seen, recorded, 1, &(10_000..=20_000));
+            omit_own_outage(&mut seen, recorded, 1, started_ms, &(10_000..=20_000));
             seen.iter().map(|event| event.at_ms / 1000).collect::<Vec<_>>()
         };
+        let kept = |recorded: &[Event]| kept_since(-5000, recorded);
         let own = |kind, second| Event { object: Object::Node(1), ..of_node(kind, second) };
         assert_eq!(kept(&[own(NodeDown, 11), own(NodeUp, 19)]), [1]);
         assert_eq!(kept(&[own(NodeDown, 9)]), [1]);
+        assert_eq!(
+            kept_since(10_000, &[own(NodeDown, 9), own(NodeUp, 10)]),
+            [1, 11, 12, 19],
+            "it has restarted"
+        );
         assert_eq!(kept(&[own(NodeDown, 11), of_node(NodeDown, 11)]), [1, 19]);
         assert_eq!(kept(&[own(NodeDown, 17)]), [1, 11, 12], "it ran during the first part of the period");
         assert_eq!(kept(&[own(NodeDown, 2), own(NodeUp, 8)]), [1, 11, 12, 19], "its own outage had ended");

@@ -27,8 +27,8 @@ pub struct ClusterInfo {
     pub controller: Option<i32>,
     /// The live brokers that have the listener, by ascending id.
     pub brokers: Vec<BrokerInfo>,
-    /// The brokers that are not alive.
-    pub down: Vec<i32>,
+    /// The brokers that have announced a stop, and are no longer alive.
+    pub stopped: Vec<i32>,
 }
 
 impl ClusterInfo {
@@ -44,10 +44,10 @@ impl ClusterInfo {
         self.broker(leader).map(|broker| broker.id).ok_or(ResponseError::ListenerNotFound)
     }
 
-    /// Returns the ISR of a partition. As in Kafka, a follower leaves it together with the list of brokers, although the
-    /// leader reports that a moment later.
+    /// Returns the ISR of a partition. As in Kafka, a follower that stops leaves it together with the list of brokers,
+    /// although the leader reports that a moment later.
     pub(crate) fn isr(&self, partition: &PartitionInfo) -> Vec<i32> {
-        let stays = |id: &i32| partition.leader == Some(*id) || !self.down.contains(id);
+        let stays = |id: &i32| partition.leader == Some(*id) || !self.stopped.contains(id);
         partition.isr.iter().copied().filter(stays).collect()
     }
 

@@ -50,7 +50,8 @@ mod tests {
             rack: Some(rack.into()),
         };
         let brokers = [(1, "a"), (2, "b"), (3, "b"), (4, "c"), (6, "e")].map(broker).into();
-        let cluster = ClusterInfo { cluster_id: String::new(), controller: None, brokers, down: Vec::new() };
+        let cluster =
+            ClusterInfo { cluster_id: String::new(), controller: None, brokers, stopped: Vec::new() };
         for (me, rack, index, expected) in [
             (1, "a", 0, Route::Here),
             (1, "b", 0, Route::Follower(2)),

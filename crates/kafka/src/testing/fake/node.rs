@@ -58,7 +58,7 @@ impl Backend for Node {
             rack: rack.map(str::to_owned),
         };
         Arc::new(ClusterInfo {
-            down: Vec::new(),
+            stopped: Vec::new(),
             cluster_id: "cluster".to_owned(),
             controller: Some(2),
             brokers: [broker(1, None), broker(2, Some("rack"))]

@@ -45,7 +45,7 @@ pub(super) enum Role {
     Leader,
 }
 
-/// A period that begins when a node loses the metadata leader.
+/// A period that begins when a node loses the metadata leader, or its own leadership.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Outage {
     since_ms: i64,
@@ -102,7 +102,7 @@ impl History {
         let (now_ms, is_first_survivor) = (now_ms(), self.is_first_survivor());
         let mut outage = match role {
             Role::Witness(outage) => outage,
-            _ if has_lost_leader || is_first_survivor => {
+            _ if has_lost_leader || is_first_survivor || role == Role::Leader => {
                 Outage { since_ms: now_ms, until_ms: now_ms, is_first_survivor }
             }
             _ => return Role::Follower,
@@ -154,7 +154,14 @@ impl History {
         };
         let recorded = self.recorded_events(since_ms - MAX_GAP_MS, MOST_SEEN, |_| true).await?;
         if let Role::Witness(outage) = role {
-            omit_own_outage(&mut self.seen.lock().events, &recorded, self.context.id(), &outage.period());
+            let started_ms = now_ms() - self.started.elapsed().as_millis() as i64;
+            omit_own_outage(
+                &mut self.seen.lock().events,
+                &recorded,
+                self.context.id(),
+                started_ms,
+                &outage.period(),
+            );
         }
         Some(recorded)
     }

@@ -28,7 +28,8 @@ impl Topics {
         let is_cut_off = !self.context.metadata.hears_a_majority();
         let (alive, down): (Vec<_>, Vec<_>) =
             image.brokers().values().partition(|b| is_cut_off || self.context.liveness.is_alive(b.id));
-        let down = down.into_iter().map(|broker| broker.id).collect();
+        let has_stopped = |id: &i32| self.context.liveness.stopped_peers().contains(id);
+        let stopped = down.into_iter().map(|broker| broker.id).filter(has_stopped).collect();
         let brokers: Vec<_> = alive.into_iter().filter_map(|broker| broker_info(broker, listener)).collect();
         // librdkafka waits for a missing controller without requesting metadata again. Every node forwards changes, so this
         // one stands in during an election.
@@ -38,7 +39,7 @@ impl Topics {
             cluster_id: image.cluster_id().unwrap_or_default().to_owned(),
             controller,
             brokers,
-            down,
+            stopped,
         }
     }
 
