@@ -36,7 +36,7 @@ use chronik_status::views::METADATA_NAME;
 
 use acl_changes::RecordedAcls;
 pub use acl_changes::{AclChanges, changed_acl};
-use observed::Seen;
+use observed::Observations;
 
 /// How long a quorum may take to commit a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -58,7 +58,7 @@ pub struct History {
     records: Arc<Records>,
     /// Collects the events of this node's services until they are written.
     pub recorder: Arc<Recorder>,
-    seen: Mutex<Seen>,
+    seen: Mutex<Observations>,
     recorded_acls: Mutex<RecordedAcls>,
     /// The file that has them over a restart.
     acl_file: Option<PathBuf>,
@@ -83,7 +83,7 @@ impl History {
             context,
             records,
             recorder,
-            seen: Mutex::new(Seen { events: Vec::new(), since_ms: now_ms() }),
+            seen: Mutex::new(Observations { events: Vec::new(), since_ms: now_ms() }),
             deletions: Mutex::default(),
             corrupt: Mutex::default(),
             started: Instant::now(),

@@ -63,7 +63,7 @@ impl Outage {
 }
 
 /// The events that this node has seen, and that may not have been recorded by any node.
-pub(super) struct Seen {
+pub(super) struct Observations {
     pub(super) events: Vec<Event>,
     /// The time before which this node has not watched, or has dealt with its events.
     pub(super) since_ms: i64,
