@@ -38,7 +38,7 @@ def parse(arguments):
     length = parser.add_mutually_exclusive_group()
     length.add_argument("--short", action="store_true", help="seconds of everything (default)")
     length.add_argument("--full", action="store_true", help="three rounds of longer runs: hours")
-    length.add_argument("--page", action="store_true", help="what the table of docs/reference/performance.md says: about three hours")
+    length.add_argument("--page", action="store_true", help="what the table of docs/reference/performance.md says: hours")
     parser.add_argument(
         "--cold",
         action="store_true",

@@ -52,7 +52,7 @@ def start(sandbox, image, host, **options):
 def test_the_image_is_small_and_reproducible_and_has_no_shell(image, programs, tmp_path):
     size = image.archive.stat().st_size
     print(f"{size / 1e6:.1f} MB")
-    assert size < 60_000_000
+    assert size < 45_000_000
     _, files = contents(image.archive)
     assert {path for path in files if "bin/" in path} == {"/usr/bin/chronik-server", "/usr/bin/chronikctl"}
     assert {path for path, (_, _, owner, _, _) in files.items() if owner != 0} == {DATA}
