@@ -71,7 +71,8 @@ def test_a_dashboard_that_starts_after_a_rolling_restart_shows_when_the_lag_bega
         with top(cluster, "--view", "groups", columns=80, lines=24) as terminal:
             terminal.wait("indexer")
             terminal.press("Enter")
-            screen = terminal.wait("The lag began to grow at", "principals of clicks", seconds=60)
+            # tmux also returns a frame that is partly drawn.
+            screen = terminal.wait("The lag began to grow at", "principals of clicks", "User:analytics", seconds=60)
             times = (time.gmtime((measured["lag_grew_since_ms"] + shift) / 1000) for shift in (-STEP_MS, 0, STEP_MS))
             assert any(time.strftime("grow at %H:%M:%S UTC", at) in screen for at in times), screen
             assert "User:analytics" in screen.partition("principals of clicks")[2].splitlines()[2], screen

@@ -2,7 +2,7 @@
 //!
 //! Must never: take the terminal, or change its modes, from the background.
 
-use std::io::{self, Write};
+use std::io::{self, BufWriter, Stdout, Write};
 use std::mem::ManuallyDrop;
 use std::panic;
 use std::sync::atomic::AtomicBool;
@@ -25,7 +25,7 @@ use crossterm::{execute, queue};
 use futures::StreamExt;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
-use ratatui::{DefaultTerminal, TerminalOptions, Viewport};
+use ratatui::{TerminalOptions, Viewport};
 use tokio::sync::Notify;
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinHandle;
@@ -42,6 +42,8 @@ const KEEP_TITLE: &str = "\x1b[22;2t";
 const GIVE_TITLE_BACK: &str = "\x1b[23;2t";
 /// The columns and rows of a terminal that reports none, as a serial console does.
 const DEFAULT_SIZE: (u16, u16) = (80, 24);
+/// A frame of up to this size is written at once, for terminals that lack synchronized updates.
+const FRAME_BYTES: usize = 64 << 10;
 
 /// Whether the terminal is in the dashboard's modes. A panic or a signal may restore it from another thread.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
@@ -58,7 +60,7 @@ pub(super) enum JobRequest {
 pub(super) struct Screen {
     /// Never dropped: if the terminal has hung up, its destructor tries to write an error there, which ends the process
     /// halfway.
-    terminal: ManuallyDrop<DefaultTerminal>,
+    terminal: ManuallyDrop<ratatui::Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
     /// The area of the last frame; `None` if the terminal no longer shows that frame.
     area: Option<Rect>,
     /// The title that the window has now.
@@ -82,7 +84,8 @@ impl Screen {
         signals::before_forced_exit(restore);
         // Any other viewport would follow the size that the terminal reports, even if that is 0.
         let options = TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) };
-        let terminal = DefaultTerminal::with_options(CrosstermBackend::new(io::stdout()), options)?;
+        let out = BufWriter::with_capacity(FRAME_BYTES, io::stdout());
+        let terminal = ratatui::Terminal::with_options(CrosstermBackend::new(out), options)?;
         Ok(Self {
             terminal: ManuallyDrop::new(terminal),
             area: None,
