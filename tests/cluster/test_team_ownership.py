@@ -157,15 +157,20 @@ def test_a_team_sees_the_entries_of_a_group_only_from_the_time_in_which_it_had_t
     assert "12345" not in team.send("GET", "audit").text, "it had no right on the settings"
 
 
-@pytest.mark.parametrize("state", ["running", "restarted", pytest.param("without its file", marks=pytest.mark.slow)])
+def by_history(cluster):
+    """The nodes, beginning with the one that has the only replica of the history."""
+
+    def history():
+        return [it for it in cluster.status()["partitions"] if it["topic"] == "__cluster_history"]
+
+    holder_id = until(history, "the history exists", SECONDS)[0]["replicas"][0]
+    return sorted(cluster.nodes, key=lambda node: node.id != holder_id)
+
+
+@pytest.mark.parametrize("state", ["running", "restarted"])
 def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_recorded(state):
     with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
-
-        def history():
-            return [it for it in cluster.status()["partitions"] if it["topic"] == "__cluster_history"]
-
-        holder_id = until(history, "the history exists", SECONDS)[0]["replicas"][0]
-        holder, deleting, serving = sorted(cluster.nodes, key=lambda node: node.id != holder_id)
+        holder, deleting, serving = by_history(cluster)
         admin = Caller(deleting)
         team = dataclasses.replace(onboard(admin, "tenant", "admin")[0], node=serving)
         admin.must("PATCH", "groups/passed-group", {"config": {"share.retry.backoff.ms": "12345"}})
@@ -184,8 +189,6 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         deleting.kill()
         if state != "running":
             serving.kill()
-            if state == "without its file":
-                (serving.data / "recorded-acls.json").unlink()
             serving.start()
         holder.start()
         cluster.wait_ready(serving)
@@ -206,6 +209,37 @@ def test_the_next_owner_of_a_name_sees_no_history_while_the_deletion_is_not_reco
         cluster.wait_ready(serving)
         until(lambda: team.send("GET", "audit").status == 200, "the team reads the history again", SECONDS)
         assert "12345" not in str(team.must("GET", "audit?object=group%20passed-group"))
+
+
+def test_a_team_sees_no_entries_from_a_gap_in_its_right_whose_changes_were_not_recorded():
+    with clusters.Cluster(3, security.LoginNode, {"acl": ACLS, "replication_factor": 1, "min_insync_replicas": 1}) as cluster:
+        holder, failing, serving = by_history(cluster)
+        admin, survivor, groups = Caller(failing), Caller(serving), ("both-lost", "revocation-lost")
+        team = dataclasses.replace(onboard(admin, "tenant", "admin")[0], node=serving)
+        grant(admin, "tenant", *groups, kind="group")
+        until(lambda: groups[1] in survivor.ctl("topic", "consume", "__cluster_history").stdout, "the grants are written", SECONDS)
+
+        holder.stop()
+        admin.must("DELETE", "acls", {"filters": [{"name": group, "resource_type": "group"} for group in groups]})
+        for group in groups:
+            for value in ("12345", None):
+                survivor.must("PATCH", f"groups/{group}", {"config": {"share.retry.backoff.ms": value}})
+        grant(admin, "tenant", "both-lost", kind="group")
+        failing.kill()
+        holder.start()
+        until(lambda: "both-lost" in survivor.send("GET", "acls").text, "the other node has the grant", SECONDS)
+        until(lambda: team.send("GET", "audit").status == 200, "the team reads the history", SECONDS)
+        assert "12345" not in str(team.must("GET", "audit"))
+
+        def added():
+            return sorted(it["action"] for it in survivor.must("GET", "audit")["entries"] if it.get("principal") == "unknown")
+
+        until(lambda: added() == ["acl.create", "acl.delete", "acl.delete"], lambda: f"the changes are recorded: {added()}", 90)
+        grant(survivor, "tenant", "revocation-lost", kind="group")
+        survivor.must("PATCH", "groups/revocation-lost", {"config": {"share.retry.backoff.ms": "67890"}})
+        until(lambda: "67890" in team.send("GET", "audit").text, "the team sees a later entry", SECONDS)
+        assert "12345" in str(survivor.must("GET", "audit"))
+        assert "12345" not in str(team.must("GET", "audit"))
 
 
 @pytest.mark.slow

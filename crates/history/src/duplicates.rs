@@ -1,7 +1,7 @@
 //! Compares the events that one node has seen with those that other nodes have recorded.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 use chronik_admin_types::v1::{Event, EventKind, Object, numbers};
 
@@ -28,8 +28,9 @@ pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> B
             let first = (0..index).rev().find_map(related).map_or(0, |position| position + 1);
             let end = (index + 1..seen.len()).find_map(related).unwrap_or(recorded.len());
             // If a node's failure has no record, an earlier record is not of its return.
-            let previous = (0..index).rev().find(|other| has_same_subject(seen[*other], event));
-            let unrecorded = previous.filter(|other| is_passage(event) && positions[*other].is_none());
+            let earlier = 0..if is_passage(event) { index } else { 0 };
+            let previous = earlier.rev().find(|other| has_same_subject(seen[*other], event));
+            let unrecorded = previous.filter(|other| positions[*other].is_none());
             let since_ms =
                 unrecorded.map_or(since_ms, |other| since_ms.max(seen[other].at_ms - USUAL_GAP_MS));
             let fits = |record: &Event| record.at_ms >= since_ms && is_same(record, event, gap_ms);
@@ -41,8 +42,36 @@ pub fn recorded_ids(seen: &[Event], recorded: &[Event], seen_since_ms: i64) -> B
     seen.into_iter().zip(positions).filter_map(ids).collect()
 }
 
+/// Compares the events that a node has seen up to a time with the records that it has read then. The changes of partitions
+/// are gathered for some seconds, so their events can be complete only later.
+#[derive(Default)]
+pub struct Comparison {
+    period: Range<i64>,
+    seen: Vec<Event>,
+    recorded: Vec<Event>,
+}
+
+impl Comparison {
+    /// Begins the comparison for the period in which the node has seen all events.
+    pub fn new(period: Range<i64>, recorded: Vec<Event>) -> Self {
+        Self { period, seen: Vec::new(), recorded }
+    }
+
+    /// Returns [`recorded_ids`] for the events so far. Dates each new failure before the record of the node's return.
+    pub fn add(&mut self, events: &mut [Event]) -> BTreeMap<String, String> {
+        let count = self.seen.len();
+        self.seen.extend(events.iter().filter(|event| event.at_ms < self.period.end).cloned());
+        if self.seen.len() == count {
+            return BTreeMap::new();
+        }
+        let recorded_as = recorded_ids(&self.seen, &self.recorded, self.period.start);
+        date_before_returns(events, &self.recorded, &recorded_as);
+        recorded_as
+    }
+}
+
 /// Dates each failure before the record of the node's return, which a node that restarts at once can have made first.
-pub fn date_before_returns(seen: &mut [Event], recorded: &[Event], recorded_as: &BTreeMap<String, String>) {
+fn date_before_returns(seen: &mut [Event], recorded: &[Event], recorded_as: &BTreeMap<String, String>) {
     let mut returns: BTreeMap<Object, i64> = BTreeMap::new();
     for event in seen.iter_mut().rev().filter(|event| is_passage(event)) {
         if let Some(return_ms) = returns.remove(&event.object) {
@@ -87,7 +116,8 @@ fn by_time(events: &[Event]) -> Vec<&Event> {
     sorted
 }
 
-fn is_passage(event: &Event) -> bool {
+/// Whether the event is the failure or the return of a node.
+pub fn is_passage(event: &Event) -> bool {
     matches!(event.kind, EventKind::NodeUp | EventKind::NodeDown)
 }
 
@@ -191,6 +221,16 @@ mod tests {
         assert_eq!(kept(&[own(NodeDown, 11), of_node(NodeDown, 11)]), [1, 19]);
         assert_eq!(kept(&[own(NodeDown, 17)]), [1, 11, 12], "it ran during the first part of the period");
         assert_eq!(kept(&[own(NodeDown, 2), own(NodeUp, 8)]), [1, 11, 12, 19], "its own outage had ended");
+    }
+
+    #[test]
+    fn an_event_that_is_complete_after_a_takeover_is_compared_too() {
+        let mut comparison = Comparison::new(0..13_000, vec![lost("0", 10), lost("1", 11)]);
+        let mut is_recorded = |event: Event| comparison.add(&mut [event.clone()]).contains_key(&event.id);
+        assert!(is_recorded(lost("0", 10)));
+        assert!(is_recorded(lost("1", 11)), "it was still being gathered");
+        assert!(!is_recorded(lost("0", 12)), "the record stands for the first loss");
+        assert!(!is_recorded(lost("1", 13)), "it began after the takeover");
     }
 
     #[test]

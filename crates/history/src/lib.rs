@@ -11,6 +11,7 @@
 //! Everything is pure, except for the recorder, which keeps unrecorded entries in a file, and the [`note`]s that it
 //! receives. Must never: hold a secret, or one entry for each of thousands of partitions that one cause has touched.
 
+pub mod acl_entries;
 mod changes;
 mod consequences;
 pub mod deletions;

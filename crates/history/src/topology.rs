@@ -26,6 +26,8 @@ pub struct TopologySnapshot {
     pub stopped: BTreeSet<BrokerId>,
     /// The leader of the metadata group.
     pub leader: Option<BrokerId>,
+    /// The term of that leader.
+    pub term: Option<u64>,
 }
 
 impl TopologySnapshot {
@@ -38,10 +40,17 @@ impl TopologySnapshot {
         }
     }
 
-    /// Ignores a new metadata leader that is down. Its old claim counts again when another node restores the majority.
-    pub fn omit_absent_leader(&mut self, earlier: &Self) {
+    /// Ignores the outdated claims that a node which is down has become the metadata leader, or has joined an ISR. The
+    /// claim of a leader counts again when it resumes after a pause, or when another node restores the majority.
+    pub fn omit_absent_nodes(&mut self, earlier: &Self, lost: &Lost) {
         let is_down = |id: &BrokerId| self.passages.get(id).is_some_and(|count| count.is_multiple_of(2));
         self.leader = self.leader.filter(|id| !is_down(id) || earlier.leader == Some(*id));
+        // Otherwise the snapshot shares the leaderships of the earlier one.
+        let Some(leaderships) = Arc::get_mut(&mut self.leaderships) else { return };
+        for (group, leadership) in leaderships {
+            let last = || lost.get(group).or_else(|| earlier.leaderships.get(group));
+            leadership.isr.retain(|id| !is_down(id) || last().is_none_or(|last| last.isr.contains(id)));
+        }
     }
 }
 
@@ -181,7 +190,7 @@ fn nodes(before: &TopologySnapshot, after: &TopologySnapshot, observations: &mut
             observations.push(Observation::One { kind, object: Object::Node(*id), message, detail });
         }
     }
-    if before.leader != after.leader {
+    if before.leader != after.leader || (after.leader.is_some() && before.term < after.term) {
         let message = match after.leader {
             Some(leader) => format!("node {leader} leads the metadata"),
             None => "the metadata group has no leader".to_owned(),
@@ -363,10 +372,33 @@ mod tests {
                 passages: [(3, count)].into(),
                 ..TopologySnapshot::default()
             };
-            after.omit_absent_leader(&TopologySnapshot { leader: earlier, ..TopologySnapshot::default() });
+            let earlier = TopologySnapshot { leader: earlier, ..TopologySnapshot::default() };
+            after.omit_absent_nodes(&earlier, &Lost::new());
             after.leader
         };
         assert_eq!([leader(None, 2), leader(None, 3), leader(Some(3), 2)], [None, Some(3), Some(3)]);
+    }
+
+    #[test]
+    fn a_node_that_is_down_does_not_join_an_isr() {
+        let isr = |earlier: &TopologySnapshot, lost: &Lost, count| {
+            let mut after = TopologySnapshot { passages: [(3, count)].into(), ..led(1, 5, &[1, 2, 3]) };
+            after.omit_absent_nodes(earlier, lost);
+            after.leaderships[&7].isr.clone()
+        };
+        let (shrunk, none) = (led(2, 6, &[1, 2]), Lost::new());
+        assert_eq!(isr(&shrunk, &none, 2), [1, 2]);
+        assert_eq!(isr(&TopologySnapshot::default(), &shrunk.leaderships, 2), [1, 2], "it had no leader");
+        assert_eq!(isr(&shrunk, &none, 3), [1, 2, 3], "the node is up");
+        assert_eq!(isr(&led(1, 5, &[1, 2, 3]), &none, 2), [1, 2, 3], "the leader has not removed it yet");
+    }
+
+    #[test]
+    fn a_metadata_leader_that_is_elected_again_is_reported() {
+        let snapshot =
+            |term| TopologySnapshot { leader: Some(3), term: Some(term), ..TopologySnapshot::default() };
+        let reported = |term| differences(&snapshot(4), &snapshot(term), &mut Lost::new()).len();
+        assert_eq!([reported(4), reported(5)], [0, 1]);
     }
 
     #[test]

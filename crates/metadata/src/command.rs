@@ -425,6 +425,13 @@ pub enum Command {
         /// The entries, each as it was created: filters are applied by the proposer.
         bindings: Vec<Binding>,
     },
+    /// Records that the cluster's history has the changes of access control entries up to a time.
+    ConfirmAclAudit {
+        /// The [number of changes](crate::UnauditedAcls::total) at that time.
+        total: u64,
+        /// The time, in milliseconds since 1970.
+        at_ms: i64,
+    },
     /// Applies a command that has [subjects](Command::subjects), and reports the values that it replaced. A repeated
     /// proposal reports none.
     Tracked {
@@ -660,6 +667,8 @@ pub enum Outcome {
     AclsCreated,
     /// The entries are not in the access control lists (any more).
     AclsDeleted,
+    /// The changes count as audited.
+    AclAuditConfirmed,
     /// The tracked command was applied.
     Tracked {
         /// Its own outcome.

@@ -93,8 +93,8 @@ impl MetadataImage {
         authorizer
     }
 
-    /// Records that an ACL entry was created or deleted.
-    pub(super) fn record_acl_change(&mut self, binding: &Binding) {
+    /// Records that an ACL entry was created or deleted, if a deleted topic needs that.
+    pub(super) fn record_later_acl(&mut self, binding: &Binding) {
         let is_relevant = matches!(binding.resource.kind, ResourceType::Topic | ResourceType::Cluster);
         if is_relevant && self.level >= SAFEGUARD_LEVEL && !self.deleted.is_empty() {
             self.later_acls.entries.insert_mut(binding.clone(), self.later_acls.serial);

@@ -32,6 +32,7 @@ use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::topic_name::folded;
 use super::transaction_checks::TransactionCheck;
+use super::unaudited_acls::UnauditedAcls;
 use super::user::HidingKey;
 
 /// A topic. A partition's number is its position in `partitions`.
@@ -145,6 +146,7 @@ pub struct MetadataImage {
     pub(super) accepts_exposure: bool,
     pub(super) deleted: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(super) later_acls: LaterAcls,
+    pub(super) unaudited_acls: UnauditedAcls,
     pub(super) tombstones: Arc<Vec<TopicTombstone>>,
     pub(super) kept_groups: KeptGroups,
     topics: RedBlackTreeMapSync<Uuid, Arc<Topic>>,
@@ -241,6 +243,11 @@ impl MetadataImage {
     /// and compare pointers.
     pub fn acls(&self) -> &Arc<AclEntries> {
         &self.acls
+    }
+
+    /// The changes of ACLs that may be missing in the cluster's history.
+    pub fn unaudited_acls(&self) -> &UnauditedAcls {
+        &self.unaudited_acls
     }
 
     /// Identifies the state of the ACLs, for [`Self::acls_changed_since`].
@@ -652,6 +659,7 @@ impl PartialEq for MetadataImage {
             && self.timelines == other.timelines
             && self.deleted == other.deleted
             && self.later_acls == other.later_acls
+            && self.unaudited_acls == other.unaudited_acls
             && self.tombstones == other.tombstones
             && self.loads_in_use() == other.loads_in_use()
             && self.topics().eq(other.topics())

@@ -33,7 +33,7 @@ pub const FIRST_LEVEL: Level = 1;
 /// The cluster has one policy ([`Command::ReportPolicy`]), and stops copying exposed topics ([`Command::MarkExposed`]).
 /// A member can take the addresses of one that is down ([`Standing::Relocated`]). Restores finish their partitions in
 /// batches ([`Command::FinishRestores`]). The policy can enable the schema registry. The metadata records which ACL
-/// entries have changed since a topic was deleted.
+/// entries have changed since a topic was deleted, and which changes the audit log may lack ([`Command::ConfirmAclAudit`]).
 pub const LEVELS: VersionRange = VersionRange { oldest: FIRST_LEVEL, newest: 20 };
 
 /// The level from which the metadata records fences, accepted gaps, holds and the other safeguards against a loss.
@@ -194,6 +194,7 @@ pub fn level_of(command: &Command) -> Level {
         | Command::ReportPolicy { id: _, report: _, unmet: _ }
         | Command::RegisterBroker { standing: Standing::Relocated, .. }
         | Command::AcceptExposure
+        | Command::ConfirmAclAudit { total: _, at_ms: _ }
         | Command::MarkExposed { partitions: _ }
         | Command::AcceptGaps { partitions: _ }
         | Command::FinishRestores { groups: _ }

@@ -41,6 +41,7 @@ mod topic_config;
 mod topic_name;
 mod topic_selection;
 mod transaction_checks;
+mod unaudited_acls;
 mod user;
 
 #[cfg(test)]
@@ -86,4 +87,5 @@ pub use topic_name::{
 };
 pub use topic_selection::TopicSelection;
 pub use transaction_checks::{LOSS_REPORTED_MS, Rewind, TransactionCheck, UnknownOutcome};
+pub use unaudited_acls::UnauditedAcls;
 pub use user::{HidingKey, MAX_USERS};

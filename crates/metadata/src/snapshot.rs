@@ -30,6 +30,7 @@ use super::snapshot_recovery::SnapshotRecovery;
 use super::timelines::Timelines;
 use super::topic_config::BrokerSettings;
 use super::transaction_checks::TransactionCheck;
+use super::unaudited_acls::UnauditedAcls;
 use super::user::HidingKey;
 
 /// The snapshot as it is written.
@@ -94,6 +95,8 @@ struct SerializeView<'a> {
     deleted: Vec<&'a DeletedTopic>,
     #[serde(skip_serializing_if = "LaterAcls::is_empty")]
     later_acls: &'a LaterAcls,
+    #[serde(skip_serializing_if = "UnauditedAcls::is_unused")]
+    unaudited_acls: &'a UnauditedAcls,
     #[serde(skip_serializing_if = "<[_]>::is_empty")]
     tombstones: &'a [TopicTombstone],
 }
@@ -169,6 +172,8 @@ struct Read {
     #[serde(default)]
     later_acls: LaterAcls,
     #[serde(default)]
+    unaudited_acls: UnauditedAcls,
+    #[serde(default)]
     tombstones: Vec<TopicTombstone>,
 }
 
@@ -233,6 +238,7 @@ impl Serialize for MetadataImage {
             topics: self.topics().map(AsRef::as_ref).collect(),
             tombstones: &self.tombstones,
             later_acls: &self.later_acls,
+            unaudited_acls: &self.unaudited_acls,
             deleted: self.deleted.values().map(AsRef::as_ref).collect(),
         }
         .serialize(serializer)
@@ -286,6 +292,7 @@ impl TryFrom<Read> for MetadataImage {
         image.operations = Arc::new(read.operations.into_iter().map(|o| (o.id, o)).collect());
         image.tombstones = Arc::new(read.tombstones);
         image.later_acls = read.later_acls;
+        image.unaudited_acls = read.unaudited_acls;
         for deleted in read.deleted {
             image.put_deleted(deleted);
         }

@@ -105,8 +105,7 @@ impl Services {
         let audit = Audit::new(recorder.clone());
         let registrar = Arc::new(Registrar::new(context.clone()));
         let records = Arc::new(Records::new(context.clone(), registrar.clone()));
-        let history =
-            Arc::new(History::new(context.clone(), records.clone(), recorder.clone(), kept_in.as_deref()));
+        let history = Arc::new(History::new(context.clone(), records.clone(), recorder.clone()));
         let access = Arc::new(Access::new(context.clone(), audit.clone()));
         let topics = Arc::new(Topics::new(context.clone(), audit.clone(), access.clone()));
         let consumer_groups = Arc::new(ConsumerGroups::new(

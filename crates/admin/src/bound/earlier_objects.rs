@@ -7,16 +7,16 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use chronik_acl::Authorizer;
 use chronik_acl::Operation::{self, Describe, DescribeConfigs};
 use chronik_acl::ResourceType::{self, Group, Topic};
-use chronik_acl::{Authorizer, Binding};
 use chronik_admin_types::ErrorCode::HistoryUnavailable;
 use chronik_admin_types::v1::{CREATE_TOPIC, DELETE_TOPIC, Object, UNDELETE_TOPIC};
+use chronik_history::acl_entries::{AclChange, changed_acl};
 use chronik_history::entry::is_made;
 use chronik_history::{Entry, Wanted};
 use chronik_metadata::MetadataImage;
 use chronik_node::base::acl_view::{AclView, EarlierObjects};
-use chronik_node::data::history::changed_acl;
 
 use crate::api_error::ApiError;
 use crate::call::Call;
@@ -37,9 +37,9 @@ pub(crate) async fn history_view(
 ) -> Result<Option<AclView>, ApiError> {
     let Some(view) = call.caller.view.clone() else { return Ok(None) };
     let (mut search, image) = (Search::new(&view), call.context.metadata.image());
-    // A change without an entry may have been made just now.
-    for (binding, exists) in call.history.unrecorded_acl_changes(&image).await {
-        search.revert(&binding, exists);
+    // A change without an entry may have been made at any time.
+    for (binding, exists) in call.history.unrecorded_acl_changes(image.unaudited_acls()).await {
+        search.revert(&AclChange { binding: &binding, exists, at_ms: None });
     }
     // One search reads a limited part of the history, as the caller's own does from `until_ms` on.
     let (since_ms, mut next_until_ms) = (since_ms.map(|ms| ms.saturating_sub(MAX_DELAY_MS)), None);
@@ -95,15 +95,18 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Goes back before the change after which an ACL `exists` or not.
-    fn revert(&mut self, binding: &Binding, exists: bool) {
-        self.unbroken_acls.withdraw(binding);
-        self.acls.set(binding, !exists);
+    /// Goes back before a change. If its time is unknown, a right counts only if it existed both before and afterwards.
+    fn revert(&mut self, change: &AclChange<'_>) {
+        self.unbroken_acls.withdraw(change.binding);
+        match change.at_ms {
+            Some(_) => self.acls.set(change.binding, !change.exists),
+            None => self.acls.withdraw(change.binding),
+        }
     }
 
     fn step_back(&mut self, entry: &Entry) {
-        if let Some((binding, exists)) = changed_acl(entry) {
-            self.revert(binding, exists);
+        if let Some(change) = changed_acl(entry) {
+            self.revert(&change);
         } else if let Some(topic) = created(entry) {
             self.creations.entry(topic.to_owned()).or_default().insert(entry.at_ms());
         } else if let Some(topic) = deleted(entry) {

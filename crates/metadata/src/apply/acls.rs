@@ -9,9 +9,13 @@ use super::Applied;
 use crate::command::Outcome;
 use crate::error::MetadataError;
 use crate::image::MetadataImage;
+use crate::level::SAFEGUARD_LEVEL;
 
 /// Most bindings at one time. They travel with every snapshot.
 pub const MAX_ACLS: usize = 100_000;
+
+/// No binding is created while so many changes are unconfirmed. Deletions remain possible.
+const MAX_UNAUDITED_ACLS: usize = 2 * MAX_ACLS;
 
 /// Longest name, principal and host in a binding, in bytes. A principal can be the subject of a certificate.
 const MAX_TEXT: usize = 1_000;
@@ -29,9 +33,14 @@ impl MetadataImage {
             );
             return Err(MetadataError::LimitReached { reason });
         }
+        if self.unaudited_acls.changes().len() >= MAX_UNAUDITED_ACLS {
+            let reason = format!(
+                "{MAX_UNAUDITED_ACLS} changes of access control entries are not in the audit log yet; see chronikctl health"
+            );
+            return Err(MetadataError::LimitReached { reason });
+        }
         for binding in new {
-            self.record_acl_change(&binding);
-            self.acl_log.record(binding.clone());
+            self.record_acl_change(&binding, true);
             Arc::make_mut(&mut self.acls).insert_mut(binding);
         }
         Ok(Outcome::AclsCreated)
@@ -41,11 +50,23 @@ impl MetadataImage {
         for binding in bindings {
             if self.acls.contains(binding) {
                 Arc::make_mut(&mut self.acls).remove_mut(binding);
-                self.acl_log.record(binding.clone());
-                self.record_acl_change(binding);
+                self.record_acl_change(binding, false);
             }
         }
         Outcome::AclsDeleted
+    }
+
+    pub(super) fn confirm_acl_audit(&mut self, total: u64, at_ms: i64) -> Outcome {
+        self.unaudited_acls.confirm(total, at_ms);
+        Outcome::AclAuditConfirmed
+    }
+
+    fn record_acl_change(&mut self, binding: &Binding, exists: bool) {
+        self.acl_log.record(binding.clone());
+        self.record_later_acl(binding);
+        if self.level >= SAFEGUARD_LEVEL {
+            self.unaudited_acls.push(binding.clone(), exists);
+        }
     }
 }
 

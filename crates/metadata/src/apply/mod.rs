@@ -188,6 +188,7 @@ impl MetadataImage {
             Command::Revert { revision } => self.revert(&revision),
             Command::CreateAcls { bindings } => self.create_own_acls(bindings),
             Command::DeleteAcls { bindings } => Ok(self.delete_acls(&bindings)),
+            Command::ConfirmAclAudit { total, at_ms } => Ok(self.confirm_acl_audit(total, at_ms)),
             Command::AlterQuotas { changes } => self.alter_quotas(changes),
             Command::AlterBrokerConfig { broker, changes } => self.alter_broker_config(broker, changes),
             Command::AlterClientMetrics { name, changes } => self.alter_client_metrics(name, changes),

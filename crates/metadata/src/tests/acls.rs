@@ -115,3 +115,30 @@ fn bindings_are_in_the_snapshot_if_there_are_any_and_their_commands_are_readable
     );
     assert_eq!(serde_json::from_str::<Command>(&json).unwrap(), deletion(&["a"]));
 }
+
+#[test]
+fn a_change_is_unaudited_until_a_confirmation_that_covers_it() {
+    let mut image = image();
+    image.apply(creation(&["a", "b"])).unwrap();
+    let total = image.unaudited_acls().total();
+    image.apply(deletion(&["b"])).unwrap();
+    let changes = |image: &MetadataImage| Vec::from_iter(image.unaudited_acls().changes().iter().cloned());
+    assert_eq!(changes(&image), [(binding("a"), true), (binding("b"), true), (binding("b"), false)]);
+
+    let mut image: MetadataImage = serde_json::from_slice(&serde_json::to_vec(&image).unwrap()).unwrap();
+    for at_ms in [7, 9] {
+        image.apply(Command::ConfirmAclAudit { total, at_ms }).unwrap();
+        assert_eq!((changes(&image), image.unaudited_acls().since_ms()), (vec![(binding("b"), false)], 7));
+    }
+}
+
+#[test]
+fn no_binding_is_created_while_too_many_changes_are_unaudited() {
+    let mut image = image();
+    let bindings: Vec<_> = (0..crate::MAX_ACLS).map(|n| binding(&n.to_string())).collect();
+    image.apply(Command::CreateAcls { bindings: bindings.clone() }).unwrap();
+    image.apply(Command::DeleteAcls { bindings }).unwrap();
+    assert!(matches!(image.apply(creation(&["a"])), Err(MetadataError::LimitReached { .. })));
+    image.apply(Command::ConfirmAclAudit { total: 1, at_ms: 0 }).unwrap();
+    assert_eq!(image.apply(creation(&["a"])), Ok(Outcome::AclsCreated));
+}

@@ -13,7 +13,6 @@ mod starting;
 mod watching;
 
 use std::collections::{BTreeMap, HashSet};
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,8 +33,6 @@ use chronik_metadata::{Assignment, BrokerId, CLUSTER_HISTORY, Command, MetadataI
 use chronik_raft::{GroupId, METADATA_GROUP};
 use chronik_status::views::METADATA_NAME;
 
-use acl_changes::RecordedAcls;
-pub use acl_changes::{AclChanges, changed_acl};
 use observed::Observations;
 
 /// How long a quorum may take to commit a batch.
@@ -58,10 +55,7 @@ pub struct History {
     records: Arc<Records>,
     /// Collects the events of this node's services until they are written.
     pub recorder: Arc<Recorder>,
-    seen: Mutex<Observations>,
-    recorded_acls: Mutex<RecordedAcls>,
-    /// The file that has them over a restart.
-    acl_file: Option<PathBuf>,
+    observations: Mutex<Observations>,
     deletions: Mutex<Deletions>,
     /// The replicas on this node that are known to be corrupt.
     corrupt: Mutex<HashSet<GroupId>>,
@@ -69,21 +63,13 @@ pub struct History {
 }
 
 impl History {
-    /// Creates the service that writes the events which `recorder` collects. Without a directory, it saves no state.
-    pub fn new(
-        context: Arc<Context>,
-        records: Arc<Records>,
-        recorder: Arc<Recorder>,
-        data_dir: Option<&Path>,
-    ) -> Self {
-        let acl_file = data_dir.map(|dir| dir.join(acl_changes::FILE));
+    /// Creates the service that writes the events which `recorder` collects.
+    pub fn new(context: Arc<Context>, records: Arc<Records>, recorder: Arc<Recorder>) -> Self {
         Self {
-            recorded_acls: Mutex::new(RecordedAcls::load(&context, acl_file.as_deref())),
-            acl_file,
             context,
             records,
             recorder,
-            seen: Mutex::new(Observations { events: Vec::new(), since_ms: now_ms() }),
+            observations: Mutex::new(Observations::new()),
             deletions: Mutex::default(),
             corrupt: Mutex::default(),
             started: Instant::now(),

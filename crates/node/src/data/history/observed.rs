@@ -5,7 +5,7 @@
 //! | The leader has missed them because | They are recorded by |
 //! |---|---|
 //! | It has failed | The next leader |
-//! | It has failed, and the next leader had just started or was paused | A node that has kept running, if it finds no record of a node's failure |
+//! | It has failed, and the next leader had just started or was paused | A node that has kept running, if it finds no record of an outage or an election |
 //! | Most nodes were down or paused, so there was no leader | The first node that has kept running |
 //!
 //! Must never: record an event before comparing it with those that another node may have recorded.
@@ -16,7 +16,7 @@ use std::sync::Arc;
 use chronik_admin_types::v1::{Event, EventKind};
 use chronik_cluster::now_ms;
 use chronik_history::duplicates::{
-    MAX_GAP_MS, USUAL_GAP_MS, date_before_returns, omit_own_outage, recorded_ids,
+    Comparison, MAX_GAP_MS, USUAL_GAP_MS, is_passage, omit_own_outage, recorded_ids,
 };
 use chronik_history::{Entry, Gatherer, Recalled, Wanted};
 use chronik_raft::METADATA_GROUP;
@@ -32,7 +32,7 @@ const RECOVERY_MS: i64 = 5_000;
 /// How long a witness waits for each one that may record before it, in milliseconds.
 const TURN_MS: i64 = 3_000;
 /// The most events that are remembered while no node records them.
-const MOST_SEEN: usize = 1000;
+const MAX_OBSERVED: usize = 1000;
 
 /// What a node does with the events that it sees.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,6 +67,19 @@ pub(super) struct Observations {
     pub(super) events: Vec<Event>,
     /// The time before which this node has not watched, or has dealt with its events.
     pub(super) since_ms: i64,
+    /// The last comparison with the records of other nodes.
+    comparison: Comparison,
+}
+
+impl Observations {
+    pub(super) fn new() -> Self {
+        Self { events: Vec::new(), since_ms: now_ms(), comparison: Comparison::default() }
+    }
+
+    /// Makes the events up to a time be compared with these records.
+    fn compare_until(&mut self, until_ms: i64, recorded: Vec<Event>) {
+        self.comparison = Comparison::new(self.since_ms..until_ms + 1, recorded);
+    }
 }
 
 impl History {
@@ -78,22 +91,23 @@ impl History {
         role: Role,
         gatherer: &mut Gatherer,
     ) -> Role {
-        self.seen.lock().events.extend(events);
+        self.observations.lock().events.extend(events);
         if !self.context.leads_metadata() {
             let role = self.follow_outage(role, has_lost_leader, gatherer).await;
-            let seen = &mut self.seen.lock().events;
+            let observed = &mut self.observations.lock().events;
             if role == Role::Follower && self.is_recorded_by_somebody() {
-                seen.retain(|event| event.at_ms >= now_ms() - REMEMBERED_MS);
+                observed.retain(|event| event.at_ms >= now_ms() - REMEMBERED_MS);
             }
-            let surplus = seen.len().saturating_sub(MOST_SEEN);
-            seen.drain(..surplus);
+            let surplus = observed.len().saturating_sub(MAX_OBSERVED);
+            observed.drain(..surplus);
             return role;
         }
         // Nothing is recorded before it is known what the previous metadata leader has recorded.
-        let recorded =
-            if role == Role::Leader { Some(Vec::new()) } else { self.recorded_beside_seen(role).await };
-        let Some(recorded) = recorded else { return role };
-        self.record_seen(i64::MAX, &recorded, gatherer);
+        if role != Role::Leader {
+            let Some(recorded) = self.recorded_beside_observed(role).await else { return role };
+            self.observations.lock().compare_until(now_ms(), recorded);
+        }
+        self.record_observed(i64::MAX, gatherer);
         Role::Leader
     }
 
@@ -116,9 +130,10 @@ impl History {
         if now_ms < period.end() + MAX_GAP_MS + turn * TURN_MS {
             return role;
         }
-        let Some(recorded) = self.recorded_beside_seen(role).await else { return role };
-        if outage.is_first_survivor || self.has_seen_unrecorded_failure(&period, &recorded) {
-            self.record_seen(*period.end(), &recorded, gatherer);
+        let Some(recorded) = self.recorded_beside_observed(role).await else { return role };
+        if outage.is_first_survivor || self.has_leader_missed_events(&period, &recorded) {
+            self.observations.lock().compare_until(*period.end(), recorded);
+            self.record_observed(*period.end(), gatherer);
         }
         Role::Follower
     }
@@ -138,25 +153,26 @@ impl History {
             && liveness.reachability_changes().values().any(|count| *count > 1)
     }
 
-    fn has_seen_unrecorded_failure(&self, period: &RangeInclusive<i64>, recorded: &[Event]) -> bool {
-        let seen = self.seen.lock();
-        let recorded_as = recorded_ids(&seen.events, recorded, seen.since_ms);
-        let mut failures =
-            seen.events.iter().filter(|it| it.kind == EventKind::NodeDown && period.contains(&it.at_ms));
-        failures.any(|failure| !recorded_as.contains_key(&failure.id))
+    /// Whether a node's failure or return, or a change of a leader, has no record. Nodes may differ on other brief states.
+    fn has_leader_missed_events(&self, period: &RangeInclusive<i64>, recorded: &[Event]) -> bool {
+        let observed = self.observations.lock();
+        let recorded_as = recorded_ids(&observed.events, recorded, observed.since_ms);
+        let counts = |it: &&Event| is_passage(it) || it.kind == EventKind::LeaderChanged;
+        let mut events = observed.events.iter().filter(counts);
+        events.any(|it| period.contains(&it.at_ms) && !recorded_as.contains_key(&it.id))
     }
 
     /// The recorded events from the time of those that this node remembers; `None` if the topic has no leader. If they show
     /// that this node was cut off, it forgets what it saw meanwhile.
-    async fn recorded_beside_seen(&self, role: Role) -> Option<Vec<Event>> {
-        let Some(since_ms) = self.seen.lock().events.iter().map(|event| event.at_ms).min() else {
+    async fn recorded_beside_observed(&self, role: Role) -> Option<Vec<Event>> {
+        let Some(since_ms) = self.observations.lock().events.iter().map(|event| event.at_ms).min() else {
             return Some(Vec::new());
         };
-        let recorded = self.recorded_events(since_ms - MAX_GAP_MS, MOST_SEEN, |_| true).await?;
+        let recorded = self.recorded_events(since_ms - MAX_GAP_MS, MAX_OBSERVED, |_| true).await?;
         if let Role::Witness(outage) = role {
             let started_ms = now_ms() - self.started.elapsed().as_millis() as i64;
             omit_own_outage(
-                &mut self.seen.lock().events,
+                &mut self.observations.lock().events,
                 &recorded,
                 self.context.id(),
                 started_ms,
@@ -166,14 +182,13 @@ impl History {
         Some(recorded)
     }
 
-    /// Records the remembered events up to a time, except for those that are `recorded` already.
-    fn record_seen(&self, until_ms: i64, recorded: &[Event], gatherer: &mut Gatherer) {
-        let mut seen = self.seen.lock();
-        let mut due: Vec<Event> = seen.events.extract_if(.., |event| event.at_ms <= until_ms).collect();
-        let recorded_as = recorded_ids(&due, recorded, seen.since_ms);
-        seen.since_ms = seen.since_ms.max(until_ms.min(now_ms()));
-        drop(seen);
-        date_before_returns(&mut due, recorded, &recorded_as);
+    /// Records the remembered events up to a time, except for those that the comparison finds.
+    fn record_observed(&self, until_ms: i64, gatherer: &mut Gatherer) {
+        let mut observed = self.observations.lock();
+        let mut due: Vec<Event> = observed.events.extract_if(.., |event| event.at_ms <= until_ms).collect();
+        let recorded_as = observed.comparison.add(&mut due);
+        observed.since_ms = observed.since_ms.max(until_ms.min(now_ms()));
+        drop(observed);
         for (own, known) in &recorded_as {
             gatherer.is_known_as(own, known);
         }
@@ -196,13 +211,13 @@ impl History {
         };
         let mut waiting = self.recorder.waiting_shared(usize::MAX);
         let event_of = |entry: &Arc<Entry>| Entry::clone(entry).into_event().filter(is_observed);
-        let observed: Vec<Event> = waiting.iter().filter_map(event_of).take(MOST_SEEN).collect();
+        let observed: Vec<Event> = waiting.iter().filter_map(event_of).take(MAX_OBSERVED).collect();
         let Some(since_ms) = observed.iter().map(|event| event.at_ms).min() else { return };
         let mut backoff = Backoff::GROWING;
         while !self.is_history_led().await {
             backoff.pause().await;
         }
-        let recorded = self.recorded_events(since_ms - USUAL_GAP_MS, MOST_SEEN, is_observed).await;
+        let recorded = self.recorded_events(since_ms - USUAL_GAP_MS, MAX_OBSERVED, is_observed).await;
         let recorded_as = recorded_ids(&observed, &recorded.unwrap_or_default(), i64::MAX);
         waiting.retain(|entry| recorded_as.contains_key(entry.id()));
         self.recorder.is_recorded(&waiting);

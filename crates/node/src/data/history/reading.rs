@@ -106,7 +106,7 @@ impl History {
     fn unrecorded(&self) -> Vec<Entry> {
         let mut entries = self.recorder.waiting(usize::MAX);
         if !self.is_recorded_by_somebody() {
-            entries.extend(self.seen.lock().events.iter().cloned().map(Entry::Event));
+            entries.extend(self.observations.lock().events.iter().cloned().map(Entry::Event));
         }
         entries
     }

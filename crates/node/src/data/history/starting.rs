@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chronik_admin_types::v1::{Event, EventKind, Object};
 use chronik_cluster::now_ms;
+use chronik_history::duplicates::is_passage;
 use chronik_history::{Entry, Wanted};
 use tokio::time::sleep;
 
@@ -56,7 +57,6 @@ impl History {
                 events.push(event(at_ms, Object::Cluster, message));
             }
         }
-        let is_passage = |it: &Event| matches!(it.kind, EventKind::NodeUp | EventKind::NodeDown);
         let passages = self.recorded_events(started_ms - MAX_START_MS, MAX_EVENTS, is_passage).await?;
         let own = || passages.iter().filter(|it| it.object == Object::Node(id));
         let failures = own().filter(|it| it.kind == EventKind::NodeDown).map(|it| it.at_ms);

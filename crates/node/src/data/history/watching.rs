@@ -49,7 +49,7 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
             () = tokio::time::sleep(pause) => generation != history.context.liveness.generation(),
         };
         if is_changed {
-            tokio::time::sleep(MOMENT.max(took * REST)).await;
+            tokio::time::sleep(pause_after(took)).await;
         }
         let (at_ms, was_paused) = (now_ms(), history.record_pause());
         if was_paused {
@@ -60,7 +60,7 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
             let earlier = std::mem::replace(&mut generation, history.context.liveness.generation());
             let (began, mut after) =
                 (Instant::now(), history.topology((earlier == generation).then_some(&before)));
-            after.omit_absent_leader(&before);
+            after.omit_absent_nodes(&before, &lost);
             if was_paused {
                 before.omit_outages_until(&after);
                 gatherer.forget_returns();
@@ -73,7 +73,7 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
                 has_lost_leader =
                     before.leader.is_some_and(|id| before.passages.get(&id) != after.passages.get(&id));
             } else {
-                history.seen.lock().since_ms = now_ms();
+                history.observations.lock().since_ms = now_ms();
             }
             before = after;
             took = began.elapsed();
@@ -82,6 +82,11 @@ pub(super) async fn watch_the_cluster(history: Arc<History>, task: Task) {
         role = history.record_events(events, has_lost_leader, role, &mut gatherer).await;
         task.succeed();
     }
+}
+
+/// The pause before a comparison, if the last one took so long. That time includes any pause of the whole process.
+fn pause_after(took: Duration) -> Duration {
+    (took * REST).clamp(MOMENT, SOON)
 }
 
 /// The term in which this node leads the metadata.
@@ -106,13 +111,27 @@ impl History {
 
     /// `unchanged` is an earlier snapshot whose leaderships still hold.
     fn topology(&self, unchanged: Option<&TopologySnapshot>) -> TopologySnapshot {
+        let claim =
+            self.context.leadership(METADATA_GROUP).filter(|_| self.context.metadata.hears_a_majority());
         TopologySnapshot {
             image: self.context.metadata.image(),
             leaderships: unchanged
                 .map_or_else(|| Arc::new(self.context.liveness.leaderships()), |it| it.leaderships.clone()),
             passages: self.context.liveness.reachability_changes(),
             stopped: self.context.liveness.stopped_peers(),
-            leader: self.context.metadata.leader(),
+            leader: claim.as_ref().map(|it| it.leader),
+            term: claim.map(|it| it.term),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_of_the_process_during_a_comparison_does_not_postpone_the_next_one() {
+        let pauses = [0, 50, 7_000].map(|ms| pause_after(Duration::from_millis(ms)));
+        assert_eq!(pauses, [MOMENT, Duration::from_millis(500), SOON]);
     }
 }

@@ -28,8 +28,8 @@ impl Topics {
         let is_cut_off = !self.context.metadata.hears_a_majority();
         let (alive, down): (Vec<_>, Vec<_>) =
             image.brokers().values().partition(|b| is_cut_off || self.context.liveness.is_alive(b.id));
-        let has_stopped = |id: &i32| self.context.liveness.stopped_peers().contains(id);
-        let stopped = down.into_iter().map(|broker| broker.id).filter(has_stopped).collect();
+        let stopped = if down.is_empty() { BTreeSet::new() } else { self.context.liveness.stopped_peers() };
+        let stopped = down.into_iter().map(|broker| broker.id).filter(|id| stopped.contains(id)).collect();
         let brokers: Vec<_> = alive.into_iter().filter_map(|broker| broker_info(broker, listener)).collect();
         // librdkafka waits for a missing controller without requesting metadata again. Every node forwards changes, so this
         // one stands in during an election.
