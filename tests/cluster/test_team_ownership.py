@@ -217,7 +217,7 @@ def test_a_team_sees_no_entries_from_a_gap_in_its_right_whose_changes_were_not_r
         admin, survivor, groups = Caller(failing), Caller(serving), ("both-lost", "revocation-lost")
         team = dataclasses.replace(onboard(admin, "tenant", "admin")[0], node=serving)
         grant(admin, "tenant", *groups, kind="group")
-        until(lambda: groups[1] in survivor.ctl("topic", "consume", "__cluster_history").stdout, "the grants are written", SECONDS)
+        until(lambda: groups[1] in survivor.ctl("topic", "consume", "__cluster_history").stdout, "both are recorded", SECONDS)
 
         holder.stop()
         admin.must("DELETE", "acls", {"filters": [{"name": group, "resource_type": "group"} for group in groups]})
