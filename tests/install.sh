@@ -69,6 +69,7 @@ debian_packages() { # [--all]
     have fish fish
     have ip iproute2
     have nft nftables
+    have strace strace
     have sudo sudo
     have systemctl systemd
     have telnet telnet

@@ -12,6 +12,7 @@ import pathlib
 import re
 import resource
 import select
+import shutil
 import signal
 import subprocess
 import termios
@@ -191,12 +192,12 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
 class Job:
     """A command in a process group of its own, as a shell starts it. Its output goes to one pipe or terminal."""
 
-    def __init__(self, site, line, url=None, is_on_terminal=False, is_server=False, ignored=(), context="", **streams):
+    def __init__(self, site, line, url=None, is_on_terminal=False, is_server=False, ignored=(), context="", under=(), **streams):
         self.line, self.output, self.is_stalled = line, "", False
         self.reader, self.writer = os.openpty() if is_on_terminal else os.pipe()
         os.set_blocking(self.reader, False)
         self.modes = termios.tcgetattr(self.writer) if is_on_terminal else None
-        program = [server_binary(), "cluster"] if is_server else [ctl_binary()]
+        program = [*under, server_binary(), "cluster"] if is_server else [*under, ctl_binary()]
         # Tests that run in the background inherit an ignored SIGINT.
         command = ["env", "--default-signal", *(f"--ignore-signal={name}" for name in ignored), *program, *line.split()]
         defaults = {"stdin": self.writer if is_on_terminal else subprocess.PIPE, "stdout": self.writer, "stderr": self.writer}
@@ -557,6 +558,22 @@ def test_top_works_on_a_terminal_without_a_size_and_ends_when_it_hangs_up(site):
         job.shows(DASHBOARD)
         job.close_reader()
         # No SIGHUP arrives, as after `disown`. The command finds either its input or its output closed.
+        assert job.status() in (0, 1)
+
+
+@pytest.mark.skipif(not shutil.which("strace"), reason="strace is not installed")
+def test_top_ends_if_its_terminal_hangs_up_before_it_first_reads(site):
+    # The calls that register the terminal with epoll return late.
+    delays = ("strace", "-DDD", "-f", "-o", os.devnull, "-e", "trace=epoll_ctl", "-e", "inject=epoll_ctl:delay_exit=100ms")
+    with Job(site, "top", is_on_terminal=True, under=delays, start_new_session=True) as job:
+
+        def is_watched():
+            descriptors = pathlib.Path(f"/proc/{job.process.pid}/fdinfo").iterdir()
+            with contextlib.suppress(FileNotFoundError):
+                return any(re.search(r"(?m)^tfd: +0 ", it.read_text()) for it in descriptors)
+
+        job.wait(is_watched, "an epoll instance watches the terminal")
+        job.close_reader()
         assert job.status() in (0, 1)
 
 

@@ -162,7 +162,7 @@ async fn interactive(
             biased;
             () = &mut interrupted => break Err(TopError::Admin(AdminError::Interrupted)),
             request = terminal.job_request() => {
-                terminal.handle(request).await.map_err(TopError::Terminal)?;
+                terminal.handle(request).map_err(TopError::Terminal)?;
                 continue;
             }
             _ = clock.tick() => Event::Tick(now_ms()),

@@ -8,6 +8,7 @@ use std::panic;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
 
 use chronik_common::process::job::{JobControl, JobSignal, is_in_foreground};
 use chronik_common::process::signals;
@@ -26,9 +27,9 @@ use futures::StreamExt;
 use ratatui::backend::CrosstermBackend;
 use ratatui::layout::Rect;
 use ratatui::{TerminalOptions, Viewport};
-use tokio::sync::Notify;
+use tokio::runtime::Handle;
 use tokio::sync::mpsc::Sender;
-use tokio::task::JoinHandle;
+use tokio::sync::{Notify, oneshot};
 
 use crate::draw::Theme;
 use crate::event::{Event, Key};
@@ -68,7 +69,7 @@ pub(super) struct Screen {
     mouse: bool,
     events: Sender<Event>,
     /// The task that reads the terminal.
-    input: Option<JoinHandle<()>>,
+    input: Option<InputThread>,
     ctrl_z: Arc<Notify>,
     job: JobControl,
 }
@@ -108,10 +109,7 @@ impl Screen {
             execute!(out, EnableMouseCapture)?;
         }
         (self.area, self.title) = (None, String::new());
-        let input = tokio::spawn(read_input(self.events.clone(), self.ctrl_z.clone()));
-        if let Some(earlier) = self.input.replace(input) {
-            earlier.abort();
-        }
+        self.input = Some(InputThread::start(self.events.clone(), self.ctrl_z.clone())?);
         Ok(())
     }
 
@@ -132,7 +130,7 @@ impl Screen {
     }
 
     /// Stops the process until it is continued, or repairs the screen after a stop that could not be caught.
-    pub(super) async fn handle(&mut self, request: JobRequest) -> io::Result<()> {
+    pub(super) fn handle(&mut self, request: JobRequest) -> io::Result<()> {
         let stop = match request {
             JobRequest::Key => JobControl::stop_job,
             JobRequest::Signal(JobSignal::Stop) => JobControl::stop,
@@ -145,9 +143,7 @@ impl Screen {
             }
         };
         if let Some(input) = self.input.take() {
-            input.abort();
-            // The error only confirms that the task has ended.
-            let _ = input.await;
+            input.end();
         }
         restore();
         stop(&self.job);
@@ -207,9 +203,7 @@ fn restore() {
 
 impl Drop for Screen {
     fn drop(&mut self) {
-        if let Some(input) = &self.input {
-            input.abort();
-        }
+        self.input = None;
         restore();
     }
 }
@@ -222,7 +216,34 @@ fn or_default_size((columns, rows): (u16, u16)) -> (u16, u16) {
     (if columns == 0 { DEFAULT_SIZE.0 } else { columns }, if rows == 0 { DEFAULT_SIZE.1 } else { rows })
 }
 
-/// Passes on the size, and then keys and new sizes, until aborted.
+/// Reads the input until it is dropped. crossterm never returns from reading a terminal that has hung up, so the thread
+/// that draws must not do this. That thread notices the hangup at its next frame.
+struct InputThread {
+    stop: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl InputThread {
+    fn start(events: Sender<Event>, ctrl_z: Arc<Notify>) -> io::Result<Self> {
+        let ((stop, stopped), runtime) = (oneshot::channel(), Handle::current());
+        let read = async {
+            tokio::select! {
+                _ = stopped => {}
+                () = read_input(events, ctrl_z) => {}
+            }
+        };
+        Ok(Self { stop, thread: thread::Builder::new().spawn(move || runtime.block_on(read))? })
+    }
+
+    /// Returns once the thread has ended.
+    fn end(self) {
+        drop(self.stop);
+        // The panic hook has reported any panic.
+        let _ = self.thread.join();
+    }
+}
+
+/// Passes on the size, and then keys and new sizes.
 async fn read_input(events: Sender<Event>, ctrl_z: Arc<Notify>) {
     let (columns, rows) = size();
     let (mut event, mut input) = (Some(Event::Resize(columns, rows)), EventStream::new());
