@@ -68,7 +68,6 @@ pub(super) struct Screen {
     title: String,
     mouse: bool,
     events: Sender<Event>,
-    /// The task that reads the terminal.
     input: Option<InputThread>,
     ctrl_z: Arc<Notify>,
     job: JobControl,
